@@ -1,5 +1,5 @@
 """Reflex's configuration, made from the settings; see docs/running/hosting.md."""
 
-from incident_commander.ui.hosting.config import reflex_config
+from incident_commander.web.ui.hosting.config import reflex_config
 
 config = reflex_config()

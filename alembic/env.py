@@ -1,8 +1,8 @@
 """What the `alembic` command runs: the package's own migrations on the database that the settings name."""
 
 from alembic import context
-from incident_commander.domain.settings import Settings
-from incident_commander.store.migrations import run_migrations
+from incident_commander.core.settings import Settings
+from incident_commander.core.store.migrations import run_migrations
 
 if context.is_offline_mode():
     raise SystemExit("migrations run on a live database; leave --sql away")

@@ -1,5 +1,5 @@
 """Incident Commander: groups alerts into incidents, finds their cause, and fixes them within your policy."""
 
-from .moved_modules import find_moved_modules
+from .moved_modules import install_import_hook
 
-find_moved_modules()
+install_import_hook()

@@ -1,6 +1,6 @@
 """Makes `python -m incident_commander` run the `incident-commander` command."""
 
-from .cli import main
+from .server.cli import main
 
 if __name__ == "__main__":
     main()

@@ -6,22 +6,22 @@ import logging
 import sys
 from collections.abc import AsyncIterator
 
-from .access import require_safe_bind
-from .access.open_intake import open_intake_warnings
-from .access.open_reading import open_reading_warnings
-from .api import prepare_routes, shortcut_of
-from .composition import build, running
-from .operating.logs import configure_logs
-from .operating.startup import read_server_settings, switch_off_broken_parts
-from .process import allow_many_connections
-from .ui.app import app_of, sockets_of
-from .ui.hosting.app import with_reflex_addresses
-from .ui.recordings import Recordings
-from .ui.serving import serving
-from .views.operations import Operations
-from .views.recording.demo_runs import DemoRuns
-from .views.recording.folder import RecordingsFolder
-from .views.reports.status.file import load_status_file
+from .core.access import require_safe_bind
+from .core.access.open_intake import open_intake_warnings
+from .core.access.open_reading import open_reading_warnings
+from .server.composition import build, running
+from .server.operating.logs import configure_logs
+from .server.operating.startup import read_server_settings, switch_off_broken_parts
+from .server.process import allow_many_connections
+from .web.api import prepare_routes, shortcut_of
+from .web.ui.app import app_of, sockets_of
+from .web.ui.hosting.app import with_reflex_addresses
+from .web.ui.recordings import Recordings
+from .web.ui.serving import serving
+from .web.views.operations import Operations
+from .web.views.recording.demo_runs import DemoRuns
+from .web.views.recording.folder import RecordingsFolder
+from .web.views.reports.status.file import load_status_file
 
 COLLECTION_THRESHOLDS = (2_000, 1, 250)
 """The thresholds of Python's garbage collector.

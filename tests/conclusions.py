@@ -1,14 +1,14 @@
 """The events with which a model's investigation of a whole incident is recorded."""
 
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.model_investigation import (
+from incident_commander.core.base import utc_now
+from incident_commander.core.llm.investigation import (
     Citation,
     Conclusion,
     ModelInvestigation,
     Step,
     SuggestedCause,
 )
-from incident_commander.store.manual_changes import append
+from incident_commander.core.store.manual_changes import append
 
 PRIVATE = "card 4111 was declined"
 """A log line of the service `billing`."""

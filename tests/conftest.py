@@ -7,15 +7,15 @@ import pytest
 from hypothesis import HealthCheck, settings
 from xdist.scheduler import LoadFileScheduling
 
-from incident_commander.reasoning import retries
+from incident_commander.llm.endpoints import retries
 
 from . import shortcuts
+from .core.store.databases import Home, sqlite_home
 from .defect_titles import built_titles, checked_titles
 from .forked import use_fork_server
 from .postgres import POSTGRESQL, PostgresServer, postgres_server
 from .real_run import real_run, stored_recording
 from .running import free_port
-from .store.databases import Home, sqlite_home
 from .suites import unit_of
 
 __all__ = ["built_titles", "checked_titles", "real_run", "shortcuts", "stored_recording"]
@@ -23,15 +23,15 @@ __all__ = ["built_titles", "checked_titles", "real_run", "shortcuts", "stored_re
 LONG = (
     "tests/accuracy/test_aws.py",
     "tests/accuracy/test_lab.py",
-    "tests/api/test_sweep.py",
-    "tests/replay/test_stored_results.py",
-    "tests/sandbox/test_answers.py",
-    "tests/consensus/test_under_attack.py",
-    "tests/paging/test_invariants.py",
-    "tests/operating/test_chaos.py",
+    "tests/web/api/test_sweep.py",
+    "tests/demo/replay/test_stored_results.py",
+    "tests/demo/simulator/test_answers.py",
+    "tests/fixes/consensus/test_under_attack.py",
+    "tests/oncall/test_invariants.py",
+    "tests/server/operating/test_chaos.py",
     "tests/loopback",
-    "tests/response",
-    "tests/cli",
+    "tests/incidents",
+    "tests/server/cli",
 )
 
 # The suite imports millions of objects, which the collector would otherwise scan again and again.

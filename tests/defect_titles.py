@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from incident_commander.analysis.defects.detected import DetectedDefect
-from incident_commander.domain.texts.title_limit import MAX_TITLE_WORDS
+from incident_commander.core.texts.title_limit import MAX_TITLE_WORDS
+from incident_commander.diagnosis.defects.detected import DetectedDefect
 
 
 def is_title(text: str) -> bool:

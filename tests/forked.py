@@ -9,7 +9,7 @@ from pathlib import Path
 from subprocess import CompletedProcess
 from tempfile import TemporaryDirectory
 
-from incident_commander.response import workers
+from incident_commander.incidents import workers
 
 from .running import REPOSITORY, ProcessGroup, wait_until
 

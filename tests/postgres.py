@@ -14,7 +14,7 @@ from urllib.parse import quote
 import psycopg
 import pytest
 
-from incident_commander.store import migrate
+from incident_commander.core.store import migrate
 
 from .running import free_port, wait_until
 from .suites import guard

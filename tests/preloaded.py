@@ -6,11 +6,11 @@ import pytest  # noqa: F401
 import sqlalchemy.dialects.postgresql.psycopg
 import sqlalchemy.orm
 
-import incident_commander.agents.panel
-import incident_commander.composition
-import incident_commander.replay.counterfactuals  # noqa: F401
-from incident_commander.analysis.root_cause.registry import load_rules
-from incident_commander.cli import COMMANDS, command_line
+import incident_commander.demo.replay.counterfactuals
+import incident_commander.fixes.agents.panel
+import incident_commander.server.composition  # noqa: F401
+from incident_commander.diagnosis.root_cause.registry import load_rules
+from incident_commander.server.cli import COMMANDS, command_line
 
 from . import forked, shortcuts  # noqa: F401
 

@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 from pydantic import TypeAdapter
 
-from incident_commander.domain.base import JsonObject
-from incident_commander.replay.recording import Recording, load_recording
-from incident_commander.views.progress import Progress
-from incident_commander.views.recording.demo_runs import DemoRuns
+from incident_commander.core.base import JsonObject
+from incident_commander.demo.replay.recording import Recording, load_recording
+from incident_commander.web.views.progress import Progress
+from incident_commander.web.views.recording.demo_runs import DemoRuns
 
 from .forked import run_command
 from .running import REPOSITORY

@@ -79,7 +79,7 @@ def suite_of(item):
 def unit_of(test_id):
     """Return the name of the tests that share expensive set-up with this one, and so stay together."""
     file, _, name = test_id.partition("::")
-    if file == "tests/api/test_sweep.py" and name.startswith("test_many"):
+    if file == "tests/web/api/test_sweep.py" and name.startswith("test_many"):
         return test_id  # together they take half an hour
     if file == "tests/accuracy/test_aws.py":
         return test_id  # each account takes minutes

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from incident_commander.domain.settings import PACKAGE
+from incident_commander.core.settings import PACKAGE
 
 PAGE = PACKAGE.parent / "docs/development/patches.md"
 # mypy demands this comment wherever a method is replaced.

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from . import http_client
-from .api.acting import ACTING, TOKEN
 from .loopback.receiver import receiving
 from .running import ProcessGroup, free_port, wait_until
+from .web.api.acting import ACTING, TOKEN
 
 pytestmark = pytest.mark.usefixtures("smoke_test")
 

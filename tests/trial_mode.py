@@ -2,8 +2,8 @@
 
 from datetime import timedelta
 
-from incident_commander.domain.trial_mode import TrialMode
-from incident_commander.store.trial_mode import put_trial_mode
+from incident_commander.core.oncall.trial_mode import TrialMode
+from incident_commander.core.store.repositories.trial_mode import put_trial_mode
 
 
 async def set_trial_mode(database, now, *, on=True):

@@ -1,10 +1,10 @@
 """Reads alerts from requests and queues, and groups them into incidents."""
 
-from .bad_alert import BadAlert, Parsed, TooManyAlerts, shown
+from .grouping.placement import AlertOutcome
+from .grouping.regrouping import CannotRegroup, merge, move, split
 from .intake import Acceptance, Intake, Overloaded
-from .limits import MAX_BODY_BYTES
-from .placement import AlertOutcome
-from .regrouping import CannotRegroup, merge, move, split
+from .parsing.bad_alert import BadAlert, Parsed, TooManyAlerts, shown
+from .parsing.limits import MAX_BODY_BYTES
 from .sources.alertmanager import parse_alertmanager
 from .sources.cloud_events import parse_binary_cloud_event, parse_cloud_event, parse_cloud_events
 from .sources.eventbridge import parse_eventbridge

@@ -6,10 +6,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import count
 
-from ..domain.alert import SEVERITIES, Alert, Severity
-from ..domain.base import Fingerprint, RunId
-from .events import Context
-from .placement import AlertOutcome
+from incident_commander.core.alert import SEVERITIES, Alert, Severity
+from incident_commander.core.base import Fingerprint, RunId
+
+from .grouping.events import Context
+from .grouping.placement import AlertOutcome
 
 
 @dataclass(slots=True, eq=False)

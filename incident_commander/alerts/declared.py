@@ -8,10 +8,10 @@ import hashlib
 import json
 from datetime import datetime
 
-from ..domain.alert import DECLARED_BY, DECLARED_ONLY_FOR, DECLARED_SOURCE, Alert, Severity
-from ..domain.base import Fingerprint, ServiceName
-from ..domain.incident import Incident
-from ..store import Unit
+from incident_commander.core.alert import DECLARED_BY, DECLARED_ONLY_FOR, DECLARED_SOURCE, Alert, Severity
+from incident_commander.core.base import Fingerprint, ServiceName
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Unit
 
 
 def declared_alert(

@@ -1,18 +1,19 @@
 """Expires alerts whose sender never resolves them.
 
-`response/expiry.py` decides when they may expire, based on whether their pages have been acknowledged.
+`incidents/expiry.py` decides when they may expire, based on whether their pages have been acknowledged.
 """
 
 from collections.abc import Sequence
 from datetime import timedelta
 
-from ..domain.alert import Alert
-from ..domain.texts import wording as text
-from ..store import StoredAlert, Unit
-from .closing import resolving_senders, will_be_resolved
-from .events import Context
-from .placement import Placement
-from .regrouping import split_left_over
+from incident_commander.core.alert import Alert
+from incident_commander.core.store import StoredAlert, Unit
+from incident_commander.core.texts import wording as text
+
+from .grouping.closing import resolving_senders, will_be_resolved
+from .grouping.events import Context
+from .grouping.placement import Placement
+from .grouping.regrouping import split_left_over
 from .senders import resolving_sender_of
 
 

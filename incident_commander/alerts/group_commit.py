@@ -9,15 +9,16 @@ import time
 from collections import defaultdict, deque
 from collections.abc import Mapping, Sequence
 
-from ..domain.alert import Alert
-from ..domain.base import RunId
-from ..store import Database, Unit, is_unavailable
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import RunId
+from incident_commander.core.store import Database, Unit, is_unavailable
+
 from .backlog import Backlog, Delivery, Request
-from .events import Context
-from .grouping import RuleMatches
-from .placement import AlertOutcome, Placement
-from .regrouping import split_left_over
-from .relations import Subject
+from .grouping.events import Context
+from .grouping.matching import RuleMatches
+from .grouping.placement import AlertOutcome, Placement
+from .grouping.regrouping import split_left_over
+from .grouping.relations import Subject
 
 ALERTS_PER_TRANSACTION = 200
 """The maximum batch size.

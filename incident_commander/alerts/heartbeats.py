@@ -14,13 +14,14 @@ from pathlib import Path
 from typing import Literal
 from urllib.parse import unquote_plus
 
-from ..domain.alert import Alert
-from ..domain.base import Value
-from ..domain.files.toml import load_toml
-from ..store import Heartbeat, Unit
-from .labels import fingerprint
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.store import Heartbeat, Unit
+
 from .opsgenie.alerts import SOURCE as OPSGENIE
 from .opsgenie.definitions import definition_of, missed_alert
+from .parsing.labels import fingerprint
 from .words.severity import severity_words
 
 REGULAR_AFTER = 3

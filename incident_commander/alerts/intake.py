@@ -13,10 +13,10 @@ from datetime import datetime, timedelta
 from cachetools import TTLCache
 from prometheus_client import Counter, Histogram
 
-from ..domain.alert import FORMER_SERVICE, Alert, AlertSource
-from ..domain.base import Fingerprint, IncidentId, RunId, ServiceName, Value
-from ..domain.change import ReportedChange
-from ..domain.ports import (
+from incident_commander.core.alert import FORMER_SERVICE, Alert, AlertSource
+from incident_commander.core.base import Fingerprint, IncidentId, RunId, ServiceName, Value
+from incident_commander.core.change import ReportedChange
+from incident_commander.core.ports import (
     Environment,
     Environments,
     KnownTopologyPort,
@@ -24,14 +24,15 @@ from ..domain.ports import (
     SourceUnavailable,
     UnknownPracticeRun,
 )
-from ..domain.telemetry import Topology
-from ..store import Database, StoredAlert, Unit
-from .events import Context
+from incident_commander.core.store import Database, StoredAlert, Unit
+from incident_commander.core.telemetry import Topology
+
 from .expiry import with_expiry
 from .group_commit import GroupCommit
-from .grouping_upkeep import report_stopped_heartbeats, tidy_ties
-from .placement import AlertOutcome, Placement, firing_alert
-from .regrouping import split_left_over
+from .grouping.events import Context
+from .grouping.placement import AlertOutcome, Placement, firing_alert
+from .grouping.regrouping import split_left_over
+from .grouping.upkeep import report_stopped_heartbeats, tidy_ties
 
 MAX_WAITING = 20_000
 """The maximum number of alerts that are processed at once. Further requests are rejected, so that senders retry instead

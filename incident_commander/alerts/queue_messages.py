@@ -11,8 +11,8 @@ from urllib.parse import urlsplit
 
 from pydantic import JsonValue
 
-from .bad_alert import BadAlert, Parsed
-from .other_formats import wrong_endpoint
+from .parsing.bad_alert import BadAlert, Parsed
+from .parsing.other_formats import wrong_endpoint
 from .sources.cloudwatch import Origin, read_alarm_messages
 from .sources.eventbridge import is_taken, parse_eventbridge
 from .sources.sns import parse_sns

@@ -2,8 +2,8 @@
 
 from urllib.parse import urlsplit
 
-from ..domain.alert import Alert
-from ..domain.texts.redaction import PLACEHOLDER
+from incident_commander.core.alert import Alert
+from incident_commander.core.privacy.redaction import PLACEHOLDER
 
 
 def resolving_sender_of(alert: Alert) -> str:

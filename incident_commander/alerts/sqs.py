@@ -15,9 +15,10 @@ from typing import Literal
 
 from pydantic import Field
 
-from ..aws import Aws, AwsError, Denied, Limits, Pascal
-from .bad_alert import BadAlert
+from incident_commander.core.aws.sdk import Aws, AwsError, Denied, Limits, Pascal
+
 from .intake import Intake
+from .parsing.bad_alert import BadAlert
 from .queue_messages import Queue, parse_queued
 
 LIMITS = Limits(connect_seconds=5.0, read_seconds=20.0, reads=3, threads=12)

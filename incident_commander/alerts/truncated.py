@@ -3,9 +3,9 @@
 from collections.abc import Collection
 from datetime import UTC, datetime
 
-from ..domain.base import IncidentId
-from ..domain.event import NewEvent
-from ..store import Database
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import NewEvent
+from incident_commander.core.store import Database
 
 
 async def record_truncated(database: Database, incidents: Collection[IncidentId], count: int) -> str:

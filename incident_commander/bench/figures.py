@@ -8,7 +8,7 @@ from typing import Literal
 import numpy as np
 from pydantic import Field
 
-from ..domain.base import Value
+from incident_commander.core.base import Value
 
 Aggregate = Literal["value", "median", "p50", "p95", "p99"]
 

@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 
 from .figures import Figure, figures_table
-from .reading import BadData
+from .input_files import BadData
 
 Json = Annotated[bool, typer.Option("--json", help="Print the result as JSON.")]
 FirstSeed = Annotated[int, typer.Option(min=0, help="The first seed. Further seeds count up from it.")]

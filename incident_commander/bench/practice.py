@@ -8,17 +8,18 @@ from collections.abc import AsyncIterator, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from ..composition import Commander, build, running
-from ..domain.alert import Alert
-from ..domain.base import RunId
-from ..domain.event import Event, EventKind
-from ..domain.practice import Courses, TrueCause
-from ..domain.settings import Settings
-from ..domain.telemetry import Signal, Topology
-from ..ingest import Sns
-from ..replay.run_report import RunReport
-from ..response.stage_context import load_record
-from ..sandbox.topology import Company
+from incident_commander.alerts import Sns
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import RunId
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.practice import Courses, TrueCause
+from incident_commander.core.settings import Settings
+from incident_commander.core.telemetry import Signal, Topology
+from incident_commander.demo.replay.run_report import RunReport
+from incident_commander.demo.simulator.topology import Company
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.server.composition import Commander, build, running
+
 from .figures import sample_lag
 
 STANDSTILL_SECONDS = 120.0

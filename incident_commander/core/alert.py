@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 from pydantic import Field, StringConstraints
 
 from .base import Fingerprint, RunId, ServiceName, UtcDatetime, Value
-from .texts.redaction import restore, restore_fields
+from .privacy.redaction import restore, restore_fields
 from .traits import Traits, traits_of
 
 AlertStatus = Literal["firing", "resolved", "expired"]

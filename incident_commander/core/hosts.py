@@ -1,4 +1,4 @@
-"""Defines what the probe on a Linux host reports. `hosts/probe.py` produces these values.
+"""Defines what the probe on a Linux host reports. `platforms/hosts/probe.py` produces these values.
 
 Everything in a report is untrusted input, and says something only about the host that sent it.
 """
@@ -9,7 +9,7 @@ from typing import Annotated, Literal, NamedTuple
 from pydantic import BeforeValidator, ConfigDict, Field
 
 from .base import ServiceName, UtcDatetime, Value
-from .texts.redaction import MaskedDiff, MaskedText
+from .privacy.redaction import MaskedDiff, MaskedText
 
 MAX_ITEMS = 1000
 """The length of a list in a report. The probe's own limits are lower."""

@@ -7,9 +7,9 @@ from pydantic import Field
 
 from .alert import AlertSource, Severity
 from .base import IncidentId, RunId, ServiceName, UtcDatetime, Value
-from .findings import Verdict
-from .risk import Risk
-from .texts.redaction import MaskedText
+from .diagnosis.findings import Verdict
+from .diagnosis.risk import Risk
+from .privacy.redaction import MaskedText
 from .traits import FIX_AHEAD, Traits, traits_of
 
 IncidentStatus = Literal["open", "awaiting_approval", "resolved", "escalated", "closed"]

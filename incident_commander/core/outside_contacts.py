@@ -10,9 +10,9 @@ from pydantic import JsonValue
 
 from .base import JsonObject
 from .event import Event
-from .masking import Identify, mask_payload, walk_texts
-from .texts.quotations import find_quotations
-from .texts.redaction import find_contacts, redact_contacts
+from .privacy.masking import Identify, mask_payload, walk_texts
+from .privacy.quotations import find_quotations
+from .privacy.redaction import find_contacts, redact_contacts
 
 _KINDS_OF_ANALYSIS = ("anomalies.detected", "diagnosis.made", "evidence.cited")
 _KINDS_THAT_REPEAT = (

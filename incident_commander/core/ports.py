@@ -11,23 +11,23 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Protocol, TypeVar, runtime_checkable
 
-from .account import AccountState
 from .alert import Alert
-from .ballot import Voter
+from .aws.account import AccountState
 from .base import RunId, ServiceName
-from .cluster import ClusterState
+from .diagnosis.findings import Cure, Impact, Prediction, PredictionOutcome
+from .diagnosis.memory import Remembered, Similar
+from .diagnosis.risk import CapacityPort
+from .diagnosis.scores import Scores
 from .event import Update
-from .fault import VoterFault
-from .findings import Cure, Impact, Prediction, PredictionOutcome
+from .extensions.choice import PluginChoice
+from .fixes.ballot import Voter
+from .fixes.plan import Action, ApprovalAnswer, Authorisation, Check, Plan, Receipt
+from .fixes.policy import Circumstances, Notice
+from .fixes.voter_faults import VoterFault
 from .hosts import HostState
 from .incident import ClockKind, Incident
-from .memory import Remembered, Similar
-from .plan import Action, ApprovalAnswer, Authorisation, Check, Plan, Receipt
-from .plugins import PluginChoice
-from .policy import Circumstances, Notice
+from .kubernetes import ClusterState
 from .record import Comparison
-from .risk import CapacityPort
-from .scores import Scores
 from .telemetry import (
     AlertSignal,
     Change,

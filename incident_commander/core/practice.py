@@ -7,11 +7,11 @@ from typing import Literal
 
 from pydantic import Field
 
-from .ballot import Voter
 from .base import JsonObject, RunId, ServiceName, UtcDatetime, Value
-from .fault import VoterFault
-from .findings import FaultKind
-from .plan import Action, ActionName
+from .diagnosis.findings import FaultKind
+from .fixes.ballot import Voter
+from .fixes.plan import Action, ActionName
+from .fixes.voter_faults import VoterFault
 from .provenance import Provenance
 
 ApproverKind = Literal["modelled", "person"]

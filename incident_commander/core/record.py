@@ -54,22 +54,32 @@ from typing import TypeVar
 
 from pydantic import Field, TypeAdapter
 
-from .ballot import FIRST_ROUND, Round, SignedBallot, Tally
 from .base import Digest, Fingerprint, UtcDatetime, Value
+from .diagnosis.findings import Anomaly, Diagnosis, Evidence, Impact, Prediction, PredictionOutcome
+from .diagnosis.labels import CauseLabel
+from .diagnosis.memory import NOTHING_RECALLED, Recalled
 from .event import Event, EventKind
-from .findings import Anomaly, Diagnosis, Evidence, Impact, Prediction, PredictionOutcome
+from .fixes.ballot import FIRST_ROUND, Round, SignedBallot, Tally
+from .fixes.manual import Hint, Order
+from .fixes.plan import (
+    Action,
+    ApprovalAnswer,
+    ApprovalRequest,
+    Authorisation,
+    Check,
+    CheckOutcome,
+    Plan,
+    Receipt,
+    Registered,
+)
 from .impact import Assessment
 from .incident import Incident, Stage
-from .labels import CauseLabel
-from .manual import Hint, Order
-from .memory import NOTHING_RECALLED, Recalled
-from .model_investigation import ModelInvestigation, model_investigations_in
-from .model_opinion import ModelOpinion, opinion_of
-from .plan import Action, ApprovalAnswer, ApprovalRequest, Authorisation, Check, CheckOutcome, Plan, Receipt, Registered
+from .llm.investigation import ModelInvestigation, model_investigations_in
+from .llm.opinion import ModelOpinion, opinion_of
+from .llm.requests import NO_AI_ANSWERS, AiAnswers
+from .llm.usage import Usage
 from .provenance import Provenance
 from .reason_codes import CodedReason, coded_reason
-from .reasoning import NO_AI_ANSWERS, AiAnswers
-from .usage import Usage
 
 V = TypeVar("V", bound=Value)
 

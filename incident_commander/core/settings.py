@@ -32,11 +32,11 @@ from pydantic_settings import (
     SettingsError,
 )
 
-from .memory import MemoryMode
-from .plan import ActionName
-from .plugins import PluginChoice
+from .diagnosis.memory import MemoryMode
+from .extensions.choice import PluginChoice
+from .files.env_file import env_values
+from .fixes.plan import ActionName
 from .switched_off import SwitchedOff
-from .texts.env_file import env_values
 from .texts.urls import Network, Origin, PublicUrl, origin_of
 
 REGION_PATTERN = r"^$|^[a-z]{2,4}(-[a-z]+)+-\d$"

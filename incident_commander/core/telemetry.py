@@ -17,15 +17,15 @@ import numpy as np
 import numpy.typing as npt
 from pydantic import Field, model_validator
 
-from .account import AccountState, ApiCall
 from .alert import Alert
-from .aws_lookups.results import AwsLookup
+from .aws.account import AccountState, ApiCall
+from .aws.lookups.results import AwsLookup
 from .base import ServiceName, UtcDatetime, Value
-from .cluster import ClusterState
 from .hosts import HostState
+from .kubernetes import ClusterState
+from .privacy.redaction import MaskedDiff, MaskedText, TextWithoutSecrets, redact, redact_fields
 from .provenance import Provenance
 from .source_links import JaegerLink, LogsLink, MetricLink
-from .texts.redaction import MaskedDiff, MaskedText, TextWithoutSecrets, redact, redact_fields
 
 ServiceKind = Literal["edge", "api", "worker", "database", "cache", "queue", "storage", "unknown"]
 ChangeKind = Literal["deploy", "commit", "flag", "config", "scaling"]

@@ -5,9 +5,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import TypeVar
 
-from ..domain.base import ServiceName
-from ..domain.discovery.mentions import call_targets
-from ..domain.telemetry import MetricSeries, Observations, Span
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.mentions import call_targets
+from incident_commander.core.telemetry import MetricSeries, Observations, Span
 
 Name = TypeVar("Name", bound=str)
 

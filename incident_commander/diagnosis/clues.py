@@ -7,9 +7,9 @@ that a problem will end by itself.
 import math
 from dataclasses import dataclass
 
-from ..domain.base import ServiceName
-from ..domain.findings import Defect, FaultKind
-from ..domain.telemetry import Signal
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Defect, FaultKind
+from incident_commander.core.telemetry import Signal
 
 DECISIVE, STRONG, SUPPORTING, SLIGHT = 1.0, 0.625, 0.375, 0.2
 """The strengths of a clue.

@@ -2,7 +2,8 @@
 
 import numpy as np
 
-from ..domain.telemetry import MetricSeries, MetricTrace, from_epoch
+from incident_commander.core.telemetry import MetricSeries, MetricTrace, from_epoch
+
 from .anomalies.deviations import clean
 
 

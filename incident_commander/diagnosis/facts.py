@@ -6,9 +6,10 @@ from dataclasses import dataclass, fields
 from functools import cache
 from typing import Any
 
-from ..domain.base import ServiceName
-from ..domain.findings import FaultKind
-from ..domain.telemetry import MetricSeries, Observations, Signal
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.telemetry import MetricSeries, Observations, Signal
+
 from . import observations
 from .meaning.observation_kinds import ObservationKind
 from .observations import Components, Observation, Period

@@ -6,8 +6,9 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from ..domain.base import ServiceName
-from ..domain.telemetry import AlertSignal, Change, FloatArray, MetricSeries, Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import AlertSignal, Change, FloatArray, MetricSeries, Observations
+
 from .anomalies.deviations import clean
 from .anomalies.excursions import true_ranges
 from .call_graph import reached_from

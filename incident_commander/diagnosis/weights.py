@@ -8,9 +8,9 @@ from typing import Self
 
 from pydantic import Field, model_validator
 
-from ..domain.base import Value
-from ..domain.files.toml import load_toml, parse_toml
-from ..domain.findings import FaultKind
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.files.toml import load_toml, parse_toml
 
 FILE = Path(__file__).with_name("evidence.toml")
 Weights = Mapping[str, float]

@@ -1,8 +1,9 @@
 """Formats amounts, deviations and log lines for use in evidence."""
 
-from ..domain.telemetry import from_epoch
-from ..domain.texts.redaction import redact
-from ..domain.texts.wording import metric_of, quantity
+from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.telemetry import from_epoch
+from incident_commander.core.texts.wording import metric_of, quantity
+
 from .anomalies.deviations import Deviation
 
 _MAX_PLAIN_NUMBER = 1e12

@@ -7,13 +7,13 @@ from typing import Annotated, Literal, Self, get_args
 
 from pydantic import Field, StringConstraints, ValidationError, model_validator
 
-from ..domain.base import ServiceName, Value
-from ..domain.files.toml import TomlFile, explained
-from ..domain.findings import Cure, FaultKind, Remediation
-from ..domain.plan import Action, ActionName, Argument, Plan
-from ..domain.risk import RiskKind
-from ..domain.telemetry import ServiceKind
-from ..domain.texts.wording import ACTIONS_FILE
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.findings import Cure, FaultKind, Remediation
+from incident_commander.core.diagnosis.risk import RiskKind
+from incident_commander.core.files.toml import TomlFile, explained
+from incident_commander.core.fixes.plan import Action, ActionName, Argument, Plan
+from incident_commander.core.telemetry import ServiceKind
+from incident_commander.core.texts.wording import ACTIONS_FILE
 
 MetricKind = Literal["latency", "errors", "traffic", "saturation", "availability"]
 Direction = Literal["up", "down"]

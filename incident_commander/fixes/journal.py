@@ -17,14 +17,15 @@ from datetime import timedelta
 from typing import Literal, NamedTuple, Protocol
 from uuid import UUID, uuid5
 
-from ..domain.base import JsonObject, Value
-from ..domain.execution import Execution
-from ..domain.plan import Action, Ended, Receipt
-from ..domain.ports import ActionFailed, CallFailed, Clock, OutcomeUnknown
-from ..domain.provenance import Provenance
-from ..store import Database
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.fixes.execution import Execution
+from incident_commander.core.fixes.plan import Action, Ended, Receipt
+from incident_commander.core.ports import ActionFailed, CallFailed, Clock, OutcomeUnknown
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.store import Database
+
 from .catalogue import Catalogue, OutOfBounds
-from .kill_switch import kill_switch, stopped_by
+from .policy.kill_switch import kill_switch, stopped_by
 
 log = logging.getLogger(__name__)
 

@@ -8,15 +8,16 @@ from typing import TypeVar
 
 from pydantic import TypeAdapter
 
-from ..domain.base import JsonObject
-from ..domain.execution import Execution
-from ..domain.plan import Action, ActionName
-from ..domain.ports import ActionFailed, Clock, OutcomeUnknown
-from ..domain.settings import Settings
-from ..extensions.contracts import Controller
-from ..extensions.loading import Connected, plugins_of
-from ..extensions.plugin import Plugin, PluginFailed
-from ..store import Database
+from incident_commander.core.base import JsonObject
+from incident_commander.core.extensions.contracts import Controller
+from incident_commander.core.extensions.loading import Connected, plugins_of
+from incident_commander.core.extensions.plugin import Plugin, PluginFailed
+from incident_commander.core.fixes.execution import Execution
+from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.core.ports import ActionFailed, Clock, OutcomeUnknown
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+
 from .catalogue import Catalogue
 from .journal import POLL, Impossible, JournalExecutor, Prepared, Progress
 

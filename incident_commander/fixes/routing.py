@@ -2,8 +2,9 @@
 
 from dataclasses import dataclass
 
-from ..domain.plan import Action, Receipt
-from ..store import Database
+from incident_commander.core.fixes.plan import Action, Receipt
+from incident_commander.core.store import Database
+
 from .journal import UNDO, JournalExecutor
 
 

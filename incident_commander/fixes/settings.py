@@ -7,8 +7,9 @@ from typing import NamedTuple
 
 from pydantic import RootModel
 
-from ..domain.base import Value
-from ..domain.files.toml import load_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+
 from .catalogue import ApiCall, Means, ResourceType
 
 SETTINGS_FILE = Path(__file__).with_name("settings.toml")

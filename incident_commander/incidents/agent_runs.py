@@ -5,12 +5,13 @@ from collections.abc import Awaitable, Sequence
 from datetime import UTC, datetime
 from typing import Protocol, TypeVar
 
-from ..agents.case import Case
-from ..agents.panel import Vote
-from ..domain.ballot import AgentName
-from ..domain.base import Digest
-from ..domain.event import AgentRun
-from .observe import inputs_read
+from incident_commander.core.base import Digest
+from incident_commander.core.event import AgentRun
+from incident_commander.core.fixes.ballot import AgentName
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.panel import Vote
+
+from .collecting.observe import inputs_read
 from .stage_context import StageContext
 from .workers import Timed
 

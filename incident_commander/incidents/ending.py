@@ -1,10 +1,10 @@
 """Determines how an incident ended."""
 
-from ..domain.attempts import attempts
-from ..domain.incident import IncidentStatus
-from ..domain.reason_codes import coded_reason
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
+from incident_commander.core.fixes.attempts import attempts
+from incident_commander.core.incident import IncidentStatus
+from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
 
 RESPONSE_FAILED = "The automatic response stopped because of an internal error:"
 """The prefix of the status reason when an incident is escalated because the response itself failed."""

@@ -4,14 +4,14 @@ import asyncio
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 
-from ..domain.base import IncidentId
-from ..ingest import Intake
-from ..ingest.expiry import expire_alerts
-from ..paging.decisions.due_pages import page
-from ..paging.decisions.histories import Histories
-from ..paging.routes.routing import Routing
-from ..store import Database, StoredAlert, Unit
-from ..store.trial_mode import active_trial_mode
+from incident_commander.alerts import Intake
+from incident_commander.alerts.expiry import expire_alerts
+from incident_commander.core.base import IncidentId
+from incident_commander.core.store import Database, StoredAlert, Unit
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+from incident_commander.oncall.decisions.due_pages import page
+from incident_commander.oncall.decisions.histories import Histories
+from incident_commander.oncall.routes.routing import Routing
 
 LOOK_SECONDS = 2.0
 

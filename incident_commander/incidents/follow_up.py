@@ -8,17 +8,18 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from ..domain.ballot import Round
-from ..domain.base import IncidentId
-from ..domain.event import Event, NewEvent
-from ..domain.incident import Incident, Stage
-from ..domain.reason_codes import ReasonCode
-from ..domain.record import IncidentRecord, reopens
-from ..domain.texts import wording as text
-from ..domain.texts.wording import full_stop
-from ..store import Database, Unit
-from ..store.backlog import Waiting
-from ..telemetry.source import SourceGroup
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import Event, NewEvent
+from incident_commander.core.fixes.ballot import Round
+from incident_commander.core.incident import Incident, Stage
+from incident_commander.core.reason_codes import ReasonCode
+from incident_commander.core.record import IncidentRecord, reopens
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.repositories.backlog import Waiting
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.wording import full_stop
+from incident_commander.telemetry.source import SourceGroup
+
 from .last_check import last_check, late_check_at
 from .workflows.queue import InvestigationQueue, Rank
 

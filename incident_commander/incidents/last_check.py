@@ -5,14 +5,14 @@ Each incident has one small value that is overwritten, so checks do not grow the
 
 from datetime import datetime
 
-from ..domain.alert import Severity
-from ..domain.base import IncidentId, UtcDatetime, Value
-from ..domain.findings import Diagnosis
-from ..domain.incident import Incident
-from ..domain.policy import Notice
-from ..domain.ports import Environment
-from ..paging.silences import is_silenced
-from ..store import Database, Unit
+from incident_commander.core.alert import Severity
+from incident_commander.core.base import IncidentId, UtcDatetime, Value
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.fixes.policy import Notice
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import Environment
+from incident_commander.core.store import Database, Unit
+from incident_commander.oncall.silences import is_silenced
 
 
 class Conditions(Value):

@@ -7,8 +7,9 @@ import asyncio
 import time
 from dataclasses import dataclass
 
-from ..store import Database, LedgerReport
-from ..store.database import DatabaseAccess
+from incident_commander.core.store import Database, LedgerReport
+from incident_commander.core.store.database import DatabaseAccess
+
 from .workers import Workers
 
 PAUSE_FACTOR = 10

@@ -14,19 +14,20 @@ from dbos import error as dbos_error
 from opentelemetry.trace import NoOpTracer, Tracer
 from pydantic import TypeAdapter
 
-from ..domain.base import Digest, IncidentId, RunId
-from ..domain.incident import FIX_PREFIX, Stage
-from ..domain.plan import ApprovalAnswer
-from ..domain.ports import Environments
-from ..domain.practice import WAS_RESET
-from ..domain.record import IncidentRecord
-from ..domain.texts.wording import duration
-from ..store import Database
-from ..store.upkeep.outage import despite_outages
+from incident_commander.core.base import Digest, IncidentId, RunId
+from incident_commander.core.fixes.plan import ApprovalAnswer
+from incident_commander.core.incident import FIX_PREFIX, Stage
+from incident_commander.core.ports import Environments
+from incident_commander.core.practice import WAS_RESET
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.core.store.upkeep.outage import despite_outages
+from incident_commander.core.texts.wording import duration
+
 from .ending import RESPONSE_FAILED
 from .follow_up import is_due
 from .last_check import late_check_at
-from .risk_stages import RiskStages, why_settled
+from .risks.stages import RiskStages, why_settled
 from .stage_context import Next, StageContext, load_record, open_context
 from .stages import MOST_ROUNDS, Stages
 from .workflows.engine import Engine

@@ -5,10 +5,11 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Literal, TypeVar
 
-from ..agents.case import Case
-from ..domain.base import IncidentId
-from ..domain.findings import Impact
-from ..domain.telemetry import Observations
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.findings import Impact
+from incident_commander.core.telemetry import Observations
+from incident_commander.fixes.agents.case import Case
+
 from .workers import Timed, Workers
 
 T = TypeVar("T")

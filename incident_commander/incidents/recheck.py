@@ -3,22 +3,23 @@
 import logging
 from dataclasses import dataclass
 
-from ..agents import diagnosis, panel, prediction, resolution
-from ..agents.case import Case
-from ..agents.cures import identity
-from ..agents.supported import candidates
-from ..domain.base import IncidentId
-from ..domain.event import INSTALLATION, Event, EventKind
-from ..domain.findings import Diagnosis
-from ..domain.plan import Plan
-from ..domain.ports import Environment, Environments
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from .authorisation import refusal
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.event import INSTALLATION, Event, EventKind
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.ports import Environment, Environments
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.fixes.agents import diagnosis, panel, prediction, resolution
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.cures import identity
+from incident_commander.fixes.agents.supported import candidates
+
+from .collecting.observe import has_telemetry
+from .collecting.snapshots import renew_snapshot
+from .fixing.authorisation import refusal
 from .last_check import Conditions, conditions_of, last_check, note_check
-from .observe import has_telemetry
 from .readings import SharedReading, examine
-from .snapshots import renew_snapshot
 from .stage_context import load_record
 from .stages import Stages
 

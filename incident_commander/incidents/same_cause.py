@@ -3,15 +3,15 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 
-from ..domain.alert import SEVERITIES
-from ..domain.base import IncidentId
-from ..domain.findings import Diagnosis, Hypothesis
-from ..domain.incident import Incident
-from ..domain.texts.titles import diagnosis_title
-from ..ingest.declared import is_limited_incident
-from ..ingest.heartbeats import is_trial
-from ..ingest.sources.plugins import UNREADABLE
-from ..store import Database, Unit
+from incident_commander.alerts.declared import is_limited_incident
+from incident_commander.alerts.heartbeats import is_trial
+from incident_commander.alerts.sources.plugins import UNREADABLE
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.texts.titles import diagnosis_title
 
 Merge = Callable[[IncidentId, IncidentId, str], Awaitable[object]]
 """A function that merges the second incident into the first, with a reason."""

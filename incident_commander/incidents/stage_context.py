@@ -8,20 +8,21 @@ from typing import Literal
 
 from pydantic import TypeAdapter
 
-from ..domain.alert import Alert
-from ..domain.approval_options import model_option
-from ..domain.ballot import Certificate
-from ..domain.base import IncidentId, JsonObject, Value
-from ..domain.event import Event, EventKind, NewEvent
-from ..domain.findings import Verdict
-from ..domain.incident import Incident, IncidentStatus, Stage
-from ..domain.plan import Plan
-from ..domain.ports import Environment, Environments
-from ..domain.reason_codes import CodedReason, ReasonCode
-from ..domain.record import IncidentRecord
-from ..domain.telemetry import Gap
-from ..ingest.heartbeats import is_trial
-from ..store import Database, Unit
+from incident_commander.alerts.heartbeats import is_trial
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import IncidentId, JsonObject, Value
+from incident_commander.core.diagnosis.findings import Verdict
+from incident_commander.core.event import Event, EventKind, NewEvent
+from incident_commander.core.fixes.approval_options import model_option
+from incident_commander.core.fixes.ballot import Certificate
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.incident import Incident, IncidentStatus, Stage
+from incident_commander.core.ports import Environment, Environments
+from incident_commander.core.reason_codes import CodedReason, ReasonCode
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.telemetry import Gap
+
 from .readings import SharedReading
 
 Next = Literal["go_on", "ask", "again", "stop"]

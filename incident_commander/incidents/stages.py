@@ -5,61 +5,62 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from typing import Literal
 
-from ..actions.authority import missing_approval
-from ..actions.catalogue import Catalogue
-from ..actions.former_targets import plan_as_listed
-from ..actions.gate import Gate
-from ..agents import communication, detection, diagnosis, prediction, resolution
-from ..agents.case import Case
-from ..agents.cures import needs_same_fix
-from ..agents.hosts.fixes import is_file_changed_again
-from ..agents.supported import candidates
-from ..consensus.deliberation import BALLOT_LIFE, following, open_poll
-from ..consensus.tally import tally
-from ..domain.approval_options import joined_proposal
-from ..domain.ballot import Certificate, QuorumRule, Round, Tally
-from ..domain.base import Digest
-from ..domain.findings import Diagnosis, Hypothesis
-from ..domain.incident import TEST_SOURCE, IncidentStatus
-from ..domain.manual import Order
-from ..domain.memory import NOTHING_RECALLED, Recalled
-from ..domain.plan import ApprovalAnswer, ApprovalRequest, Plan
-from ..domain.ports import Environment, MemoryPort, Notifier
-from ..domain.reason_codes import ReasonCode
-from ..domain.reasoning import NO_AI_ANSWERS, AiAnswers
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from ..domain.texts.diagnosis_texts import ONLY_A_TEST
-from ..domain.texts.host_texts import FILE_CHANGED_AGAIN
-from ..domain.texts.titles import NO_CAUSE_FOUND, hypothesis_title
-from ..ingest.aws_resources import with_resource_names
-from ..ingest.grouping_upkeep import tie_suspect
-from ..paging.silences import is_silenced
-from ..store import Database
-from .actions import act, roll_back
+from incident_commander.alerts.grouping.upkeep import tie_suspect
+from incident_commander.alerts.naming.aws_resources import with_resource_names
+from incident_commander.core.base import Digest
+from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
+from incident_commander.core.diagnosis.memory import NOTHING_RECALLED, Recalled
+from incident_commander.core.fixes.approval_options import joined_proposal
+from incident_commander.core.fixes.ballot import Certificate, QuorumRule, Round, Tally
+from incident_commander.core.fixes.manual import Order
+from incident_commander.core.fixes.plan import ApprovalAnswer, ApprovalRequest, Plan
+from incident_commander.core.incident import TEST_SOURCE, IncidentStatus
+from incident_commander.core.llm.requests import NO_AI_ANSWERS, AiAnswers
+from incident_commander.core.ports import Environment, MemoryPort, Notifier
+from incident_commander.core.reason_codes import ReasonCode
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import ONLY_A_TEST
+from incident_commander.core.texts.host_texts import FILE_CHANGED_AGAIN
+from incident_commander.core.texts.titles import NO_CAUSE_FOUND, hypothesis_title
+from incident_commander.fixes.agents import communication, detection, diagnosis, prediction, resolution
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.cures import needs_same_fix
+from incident_commander.fixes.agents.supported import candidates
+from incident_commander.fixes.catalogue import Catalogue
+from incident_commander.fixes.consensus.deliberation import BALLOT_LIFE, following, open_poll
+from incident_commander.fixes.consensus.tally import tally
+from incident_commander.fixes.policy.authority import missing_approval
+from incident_commander.fixes.policy.former_targets import plan_as_listed
+from incident_commander.fixes.policy.gate import Gate
+from incident_commander.oncall.silences import is_silenced
+from incident_commander.platforms.hosts.actions.fixes import is_file_changed_again
+
 from .agent_runs import ask, note_votes
-from .ai_advisor import AiAdvisor, drafted
-from .approvals import bound, edited, given_before
-from .authorisation import no_cure, not_approved, policy_refusal, refusal
+from .collecting.observe import NO_TELEMETRY, has_telemetry, observe, wave_began
+from .collecting.snapshots import extend_snapshot, renew_snapshot, take_snapshot
 from .ending import RESPONSE_FAILED, how_it_ended
-from .faults import Faults
+from .fixing.actions import act, roll_back
+from .fixing.approvals import bound, edited, given_before
+from .fixing.authorisation import no_cure, not_approved, policy_refusal, refusal
+from .fixing.trust import Trust
+from .fixing.verification import alerts_clear, register_checks, watch_checks, why_still_open, why_unproven
 from .last_check import conditions_of, note_check, note_investigation
 from .learning.examples import keep_rows
+from .learning.memory import recall, remembered_of
 from .learning.service import Learning
-from .memory import recall, remembered_of
-from .models_in_use import ModelsInUse
-from .observe import NO_TELEMETRY, has_telemetry, observe, wave_began
+from .model.advisor import AiAdvisor, drafted
+from .model.models_in_use import ModelsInUse
 from .people.hints import with_hints
 from .people.orders import order_refusal
-from .quarantine import Quarantine
 from .readings import Read, SharedReading, examine, no_reading
-from .risk_checks import risk_case
+from .risks.checks import risk_case
 from .same_cause import SameCause
-from .snapshots import extend_snapshot, renew_snapshot, take_snapshot
 from .stage_context import Next, StageContext
-from .trust import Trust
-from .verification import alerts_clear, register_checks, watch_checks, why_still_open, why_unproven
-from .voting import Question, Voters
+from .voting.ballots import Question, Voters
+from .voting.faults import Faults
+from .voting.quarantine import Quarantine
 from .workers import Workers
 
 MOST_ROUNDS = 8

@@ -3,17 +3,18 @@
 from collections.abc import Sequence
 from typing import Literal
 
-from ..domain.event import Event, EventKind, Update
-from ..domain.findings import Diagnosis, Hypothesis
-from ..domain.incident import Incident
-from ..domain.record import IncidentRecord, impact_now
-from ..domain.telemetry import TESTIMONY
-from ..domain.texts import wording as text
-from ..domain.texts.diagnosis_texts import evidence_statement
-from ..domain.texts.fault_texts import fault_text
-from ..domain.texts.missing_data import missing_data
-from ..domain.texts.stored_reasons import current_wording
-from ..domain.texts.wording import minutes, one_line
+from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
+from incident_commander.core.event import Event, EventKind, Update
+from incident_commander.core.incident import Incident
+from incident_commander.core.record import IncidentRecord, impact_now
+from incident_commander.core.telemetry import TESTIMONY
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import evidence_statement
+from incident_commander.core.texts.fault_texts import fault_text
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.stored_reasons import current_wording
+from incident_commander.core.texts.wording import minutes, one_line
+
 from .event_text import event_text
 
 Moment = Literal["opened", "diagnosed", "acting", "fixed", "escalated", "closed"]

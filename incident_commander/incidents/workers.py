@@ -25,7 +25,7 @@ _NICENESS = 10
 """The niceness of low-priority workers. On a busy machine they still get a tenth of a CPU, so that they finish."""
 
 if TYPE_CHECKING:
-    from ..agents.case import Case
+    from incident_commander.fixes.agents.case import Case
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -169,7 +169,7 @@ def _end_with_parent() -> None:
 
 
 def _import_agents() -> None:
-    from ..agents import panel  # noqa: F401
-    from ..analysis.root_cause.registry import load_rules
+    from incident_commander.diagnosis.root_cause.registry import load_rules
+    from incident_commander.fixes.agents import panel  # noqa: F401
 
     load_rules()

@@ -8,31 +8,32 @@ from functools import cache
 from pathlib import Path
 from typing import Self
 
-from ..aws import Aws
-from ..aws import Limits as Patience
-from ..domain.base import JsonObject
-from ..domain.reasoning import Asked, Passage
-from ..domain.settings import Settings
-from ..store import Database
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.aws.sdk import Limits as Patience
+from incident_commander.core.base import JsonObject
+from incident_commander.core.llm.requests import Asked, Passage
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+
 from .chat import MeteredChat
 from .converse import Converse, Guardrail
 from .costs.budget import Budget, Limits
 from .costs.prices import load_prices
 from .costs.usage_ledger import UsageLedger
-from .embedding import Embedding
 from .endpoints.endpoint import Endpoint, endpoint_of
 from .endpoints.provider import EndpointProvider
 from .guarding import Guarding
 from .investigation.conversation import load_strands
 from .investigation.investigator import MOST_SECONDS, MOST_TOKENS, Investigator
 from .investigation.team_knowledge import TeamKnowledge
-from .knowledge import AskOrganisation, KnowledgeBase
-from .library import runbooks
 from .model_tasks import ModelTasks
 from .models import load_models
 from .ports import Guard, Retriever
 from .reasoner import Reasoner
-from .remembering import AgentCore, BedrockAgent, Remembering, outcomes
+from .retrieval.embedding import Embedding
+from .retrieval.knowledge import AskOrganisation, KnowledgeBase
+from .retrieval.library import runbooks
+from .retrieval.remembering import AgentCore, BedrockAgent, Remembering, outcomes
 from .router import Latencies
 
 PATIENCE = Patience(connect_seconds=3, read_seconds=95, reads=1, writes=1, threads=64)

@@ -11,11 +11,12 @@ from typing import Literal, TypeVar
 
 from pydantic import JsonValue, TypeAdapter, ValidationError
 
-from ..domain.base import Value, utc_now
-from ..domain.files.text import plain_text
-from ..domain.provenance import Provenance
-from ..domain.reasoning import Answered, Asked
-from ..domain.usage import FREE, ReasoningTask, Usage
+from incident_commander.core.base import Value, utc_now
+from incident_commander.core.files.text import plain_text
+from incident_commander.core.llm.requests import Answered, Asked
+from incident_commander.core.llm.usage import FREE, ReasoningTask, Usage
+from incident_commander.core.provenance import Provenance
+
 from .chat import Chat, Turn, TurnRequest
 from .reasoner import LOCAL
 

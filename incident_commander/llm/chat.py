@@ -11,8 +11,9 @@ from typing import Any, Protocol
 
 from pydantic import Field, JsonValue
 
-from ..domain.base import JsonObject, Value
-from ..domain.reasoning import Answered, Asked
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.llm.requests import Answered, Asked
+
 from .answer_cache import AnswerCache
 from .costs.budget import Budget
 from .costs.funds import Call, Funds, TokenPrice

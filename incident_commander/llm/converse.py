@@ -8,9 +8,10 @@ from typing import Any, TypeVar
 
 from pydantic import BaseModel, JsonValue, TypeAdapter, ValidationError
 
-from ..aws import Aws, AwsError, AwsResponse, Camel, Denied, Rejected
-from ..domain.base import JsonObject, utc_now
-from ..domain.usage import AiService, Cost
+from incident_commander.core.aws.sdk import Aws, AwsError, AwsResponse, Camel, Denied, Rejected
+from incident_commander.core.base import JsonObject, utc_now
+from incident_commander.core.llm.usage import AiService, Cost
+
 from .answer_cache import AnswerCache
 from .chat import ANSWER, CUT_REASONS, ToolUse, Turn, TurnRequest, digest
 from .costs.funds import TokenPrice

@@ -8,9 +8,10 @@ from typing import Literal, NamedTuple
 
 from pydantic import Field
 
-from ..aws import Aws, AwsResponse, Camel
-from ..domain.reasoning import Answered, Asked, Guarded
-from ..domain.usage import Cost
+from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
+from incident_commander.core.llm.requests import Answered, Asked, Guarded
+from incident_commander.core.llm.usage import Cost
+
 from .answer_cache import AnswerCache
 from .converse import Guardrail
 from .costs.prices import Prices

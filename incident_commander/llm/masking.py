@@ -5,7 +5,7 @@ Logs and alerts are already masked. This covers the rest, such as people's quest
 
 from collections.abc import Mapping
 
-from ..domain.texts.redaction import PLACEHOLDER, redact, restore
+from incident_commander.core.privacy.redaction import PLACEHOLDER, redact, restore
 
 _SHORTEST_HIDDEN = 8
 """The minimum length of a value that `hide` searches for. Shorter values could match ordinary words and numbers."""

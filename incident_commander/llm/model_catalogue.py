@@ -6,10 +6,11 @@ from typing import Literal, Self
 
 from pydantic import Field
 
-from ..aws import Aws, AwsError, AwsResponse, Camel, Denied, Limits
-from ..domain.base import Value
-from ..domain.settings import Settings
-from ..domain.texts.wording import counted
+from incident_commander.core.aws.sdk import Aws, AwsError, AwsResponse, Camel, Denied, Limits
+from incident_commander.core.base import Value
+from incident_commander.core.settings import Settings
+from incident_commander.core.texts.wording import counted
+
 from .models import Model, load_models
 from .permissions import SEEING, profile_and_model
 from .services import load_services

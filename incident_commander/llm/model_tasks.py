@@ -9,9 +9,9 @@ from typing import Literal, TypeVar
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from ..domain.alert import Severity
-from ..domain.findings import FaultKind
-from ..domain.reasoning import (
+from incident_commander.core.alert import Severity
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.llm.requests import (
     Analysis,
     Answered,
     Asked,
@@ -22,6 +22,7 @@ from ..domain.reasoning import (
     Situation,
     Suspicion,
 )
+
 from .converse import Converse
 from .costs.budget import Budget
 from .figures import figures

@@ -6,10 +6,10 @@ from typing import Literal, Self, get_args
 
 from pydantic import Field, model_validator
 
-from ..domain.base import Value
-from ..domain.files.toml import load_toml
-from ..domain.permission import Where
-from ..domain.usage import AiService
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.llm.usage import AiService
 
 MODELS_FILE = Path(__file__).with_name("models.toml")
 

@@ -3,7 +3,8 @@
 import re
 from collections.abc import Mapping
 
-from ..domain.permission import Statement, Where, merged
+from incident_commander.core.aws.permission import Statement, Where, merged
+
 from .models import Models
 from .services import Call, Service
 

@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from typing import Literal, Protocol
 
-from ..domain.base import ServiceName
-from ..domain.reasoning import Answered, Asked, Guarded, Passage
+from incident_commander.core.base import ServiceName
+from incident_commander.core.llm.requests import Answered, Asked, Guarded, Passage
 
 
 class Telemetry(Protocol):

@@ -7,13 +7,14 @@ from functools import partial
 
 from pydantic import Field
 
-from ..aws import Aws, AwsResponse, Camel
-from ..domain.base import utc_now
-from ..domain.usage import UNPRICED, Cost
+from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
+from incident_commander.core.base import utc_now
+from incident_commander.core.llm.usage import UNPRICED, Cost
+
 from .converse import Tokens
 from .costs.prices import Prices
 from .models import Models
-from .remembering import AgentCore
+from .retrieval.remembering import AgentCore
 from .services import Call, Service
 
 QUESTION = "Say OK."

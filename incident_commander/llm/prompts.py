@@ -10,7 +10,8 @@ from pathlib import Path
 
 from pydantic import TypeAdapter
 
-from ..domain.files.toml import read_toml
+from incident_commander.core.files.toml import read_toml
+
 from .masking import Masks
 from .models import ModelTask
 

@@ -9,13 +9,14 @@ from typing import Annotated, Generic, Protocol, Self, TypeVar
 
 from pydantic import Field
 
-from ..aws import Aws, AwsError, BadAnswer, Place, Rejected
-from ..domain.breaker import Breaker, BreakerOpen
-from ..domain.provenance import Provenance
-from ..domain.reasoning import Answered, Asked
-from ..domain.usage import FREE, UNPRICED, AiService, Cost, EndpointService, ReasoningTask, Usage
+from incident_commander.core.aws.sdk import Aws, AwsError, BadAnswer, Place, Rejected
+from incident_commander.core.llm.requests import Answered, Asked
+from incident_commander.core.llm.usage import FREE, UNPRICED, AiService, Cost, EndpointService, ReasoningTask, Usage
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.utilities.breaker import Breaker, BreakerOpen
+
 from .costs.budget import Budget, OverBudget
-from .retries import MAX_RETRIES, MAX_TRIAL_RETRIES, is_brief_aws_error, retry_after_seconds, wait_seconds
+from .endpoints.retries import MAX_RETRIES, MAX_TRIAL_RETRIES, is_brief_aws_error, retry_after_seconds, wait_seconds
 from .router import Latencies
 
 T = TypeVar("T")

@@ -7,7 +7,7 @@ from decimal import Decimal
 from statistics import median
 from typing import Literal
 
-from ..domain.usage import Usage
+from incident_commander.core.llm.usage import Usage
 
 REMEMBERED = 20
 """How many latencies are stored for each model and task."""

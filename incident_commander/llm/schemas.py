@@ -2,8 +2,8 @@
 
 from pydantic import JsonValue, TypeAdapter
 
-from ..domain.base import JsonObject
-from ..domain.json_schema import inline_references
+from incident_commander.core.base import JsonObject
+from incident_commander.core.utilities.json_schema import inline_references
 
 
 def inlined(schema: JsonObject) -> JsonObject:

@@ -7,10 +7,11 @@ from typing import Self, get_args
 
 from pydantic import Field, model_validator
 
-from ..domain.base import Value
-from ..domain.files.toml import load_toml
-from ..domain.permission import Permission
-from ..domain.usage import AiService, EndpointService
+from incident_commander.core.aws.permission import Permission
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.llm.usage import AiService, EndpointService
+
 from .endpoints.endpoint import Endpoint
 
 SERVICES_FILE = Path(__file__).with_name("services.toml")

@@ -8,11 +8,12 @@ from typing import Literal
 
 from pydantic import ValidationError
 
-from ..aws import Aws, AwsError, Denied, NoCredentials, Throttled
-from ..aws.bedrock_refusals import bedrock_remedy
-from ..domain.base import Value, utc_now
-from ..domain.permission import Statement, Where
-from ..domain.usage import AiService, Cost
+from incident_commander.core.aws.permission import Statement, Where
+from incident_commander.core.aws.sdk import Aws, AwsError, Denied, NoCredentials, Throttled
+from incident_commander.core.aws.sdk.bedrock_refusals import bedrock_remedy
+from incident_commander.core.base import Value, utc_now
+from incident_commander.core.llm.usage import AiService, Cost
+
 from .costs.prices import Prices
 from .model_catalogue import ModelCatalogue, ModelStanding, look
 from .models import Models

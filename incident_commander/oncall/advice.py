@@ -1,17 +1,17 @@
 """Says what a person can do about an incident that the agents have left to them."""
 
-from ..domain.alert import DECLARED_SOURCE
-from ..domain.approval_options import is_about
-from ..domain.attempts import attempts
-from ..domain.base import Digest
-from ..domain.findings import Diagnosis
-from ..domain.model_opinion import ModelOpinion
-from ..domain.plan import TRUST_RULE, Action, Authorisation, Plan, is_same_step
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from ..domain.texts.diagnosis_texts import CHECK_THE_ALERT
-from ..domain.texts.stored_reasons import current_question
-from ..domain.texts.wording import one_line
+from incident_commander.core.alert import DECLARED_SOURCE
+from incident_commander.core.base import Digest
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.fixes.approval_options import is_about
+from incident_commander.core.fixes.attempts import attempts
+from incident_commander.core.fixes.plan import TRUST_RULE, Action, Authorisation, Plan, is_same_step
+from incident_commander.core.llm.opinion import ModelOpinion
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import CHECK_THE_ALERT
+from incident_commander.core.texts.stored_reasons import current_question
+from incident_commander.core.texts.wording import one_line
 
 LONGEST_SENTENCE = 500
 _MAX_STEP_CHARACTERS = 1200

@@ -6,7 +6,8 @@ from typing import Literal
 
 from pydantic import Field
 
-from ..domain.base import Value, utc_now
+from incident_commander.core.base import Value, utc_now
+
 from .channels import Channel, Message
 from .channels.answers import Accepted
 from .channels.twilio import TwilioLine

@@ -3,11 +3,12 @@
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 
-from ..domain.health import ON_CALL_PATH, SETUP_PATH, HealthRow
-from ..domain.notification import Notification
-from ..domain.texts import wording as text
-from ..domain.texts.messages import as_sentence
-from ..domain.trial_mode import TrialMode
+from incident_commander.core.health import ON_CALL_PATH, SETUP_PATH, HealthRow
+from incident_commander.core.oncall.notification import Notification
+from incident_commander.core.oncall.trial_mode import TrialMode
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.messages import as_sentence
+
 from .phone_health import NO_FAILURES, PhoneFailures, describe_failures
 from .reachability import has_fallback, lost_routes
 from .routes.doubtful_numbers import describe_doubtful_numbers

@@ -10,11 +10,11 @@ from urllib.parse import urlsplit
 import httpx
 from pydantic import SecretStr
 
-from ..domain.alert import Alert
-from ..domain.base import Fingerprint, utc_now
-from ..domain.health import HealthRow
-from ..ingest import Intake
-from ..store.upkeep.outage import brief
+from incident_commander.alerts import Intake
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import Fingerprint, utc_now
+from incident_commander.core.health import HealthRow
+from incident_commander.core.store.upkeep.outage import brief
 
 TIMEOUT_SECONDS = 10.0
 

@@ -5,7 +5,7 @@ from typing import Any
 
 from pydantic import Field
 
-from ..domain.base import Value
+from incident_commander.core.base import Value
 
 
 class Importable(Value):

@@ -5,30 +5,31 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from urllib.parse import quote
 
-from ..domain.alert import SEVERITIES, URGENT, Alert, Severity
-from ..domain.approval_options import Option, shown_options
-from ..domain.attempts import attempts
-from ..domain.event import PAGER, Event
-from ..domain.findings import Defect
-from ..domain.incident import Incident
-from ..domain.model_opinion import ModelOpinion
-from ..domain.notification import Phase
-from ..domain.record import IncidentRecord, impact_now, reopens
-from ..domain.responders import ResponderRequest
-from ..domain.texts import wording as text
-from ..domain.texts.diagnosis_texts import (
+from incident_commander.alerts.grouping.titles import is_about
+from incident_commander.core.alert import SEVERITIES, URGENT, Alert, Severity
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.event import PAGER, Event
+from incident_commander.core.fixes.approval_options import Option, shown_options
+from incident_commander.core.fixes.attempts import attempts
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.opinion import ModelOpinion
+from incident_commander.core.oncall.notification import Phase
+from incident_commander.core.oncall.responders import ResponderRequest
+from incident_commander.core.record import IncidentRecord, impact_now, reopens
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import (
     evidence_statement,
     finding_statement,
     has_finding,
     place_text,
 )
-from ..domain.texts.fault_texts import fault_text
-from ..domain.texts.messages import some_of
-from ..domain.texts.missing_data import missing_data
-from ..domain.texts.model_texts import checks_text, opinion_with_agreement, quoted_opinion
-from ..domain.texts.proposal_texts import options_text, unseen_text
-from ..domain.texts.wording import minutes, one_line
-from ..ingest.titles import is_about
+from incident_commander.core.texts.fault_texts import fault_text
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.model_texts import checks_text, opinion_with_agreement, quoted_opinion
+from incident_commander.core.texts.proposal_texts import options_text, unseen_text
+from incident_commander.core.texts.wording import minutes, one_line
+
 from .advice import LONGEST_SENTENCE, advice, has_just_failed
 from .channels.message import COMMAND, MAX_NOTE_CHARACTERS, NO_COMMAND
 from .decisions.history import Condition, Episode

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from datetime import UTC, datetime, timedelta
 from urllib.parse import quote
 
-from ..domain.base import IncidentId
+from incident_commander.core.base import IncidentId
 
 PATH = "/api/ack"
 COVER_PATH = "/api/cover"

@@ -7,7 +7,11 @@ from fnmatch import fnmatchcase
 from functools import lru_cache
 from typing import Literal
 
-from ..domain.alert import (
+from incident_commander.alerts.naming.identity import identify, identity_reading, stage_in, usual_label
+from incident_commander.alerts.naming.stages import places_of
+from incident_commander.alerts.parsing.labels import short_host
+from incident_commander.alerts.words.severity import has_assumed_severity, severity_of
+from incident_commander.core.alert import (
     DISCOVERED_SERVICE,
     FORMER_PLACES,
     FORMER_SERVICE,
@@ -17,13 +21,10 @@ from ..domain.alert import (
     Alert,
     Severity,
 )
-from ..domain.matchers import LabelMatcher, expression, parse_matchers
-from ..domain.telemetry import PRODUCTION
-from ..domain.texts.redaction import restore, restore_fields
-from ..ingest.identity import identify, identity_reading, stage_in, usual_label
-from ..ingest.labels import short_host
-from ..ingest.stages import places_of
-from ..ingest.words.severity import has_assumed_severity, severity_of
+from incident_commander.core.oncall.matchers import LabelMatcher, expression, parse_matchers
+from incident_commander.core.privacy.redaction import restore, restore_fields
+from incident_commander.core.telemetry import PRODUCTION
+
 from .sent_fields import PREFIXES, for_each_team, sent_field
 
 # The names of the conditions that are not about a single label. A label's name never contains a space.

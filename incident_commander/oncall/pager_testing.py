@@ -7,7 +7,8 @@ from math import ceil
 from typing import TypeVar
 from weakref import WeakKeyDictionary
 
-from ..domain.texts.toml_text import nearest
+from incident_commander.core.files.toml_text import nearest
+
 from .channels import Channel, Message
 from .confirmed_sending import Tested as Tested
 from .confirmed_sending import send_and_confirm

@@ -8,9 +8,10 @@ from collections.abc import Mapping
 from datetime import datetime
 from types import MappingProxyType
 
-from ..domain.base import JsonObject, UtcDatetime, Value
-from ..domain.texts.wording import listed
-from ..store import Database, Unit
+from incident_commander.core.base import JsonObject, UtcDatetime, Value
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.texts.wording import listed
+
 from .channels import Channel, Message
 from .channels.answers import OptedOut
 from .channels.twilio import TwilioLine, address_key

@@ -4,9 +4,10 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from datetime import datetime
 
-from ..domain.alert import URGENT
-from ..domain.texts.messages import some_of
-from ..domain.texts.wording import counted
+from incident_commander.core.alert import URGENT
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.wording import counted
+
 from .decisions.fallback import admins, fallback_chain, needed_channels, on_call
 from .routes.routing import Chain, Recipient, RouteCriteria, Routing
 

@@ -9,7 +9,7 @@ import re
 from collections.abc import Mapping
 from contextlib import suppress
 
-from ..ingest.opsgenie.alerts import ALIAS, DETAIL_PREFIX, KEY_TEAM, details_in
+from incident_commander.alerts.opsgenie.alerts import ALIAS, DETAIL_PREFIX, KEY_TEAM, details_in
 
 PREFIXES = ("opsgenie:", "pagerduty:")
 TEAM = "opsgenie:team"

@@ -7,18 +7,19 @@ from collections.abc import Callable, Iterable
 from datetime import timedelta
 from pathlib import Path
 
-from ..domain.alert import URGENT, Severity
-from ..domain.health import HealthRow
-from ..domain.message_text import MessageText
-from ..store import Database, Unit
-from ..store.trial_mode import active_trial_mode
+from incident_commander.core.alert import URGENT, Severity
+from incident_commander.core.health import HealthRow
+from incident_commander.core.oncall.message_text import MessageText
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+
 from .decisions.fallback import admins
 from .decisions.watcher import PAUSE_SECONDS, Watcher
 from .delivery.courier import TOGETHER, Courier
 from .delivery.publishing import of_installation, publish
+from .duty.roster import REFRESH_SECONDS
 from .health import delivery_problem, notification_rows, oldest_page_at, trial_mode_rows
 from .links import Links
-from .on_call.roster import REFRESH_SECONDS
 from .pager_testing import SUBJECT, Tested, send_test
 from .phone_health import PhoneHealth
 from .replies.sent_pages import SentPages

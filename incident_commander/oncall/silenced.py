@@ -7,12 +7,13 @@ from functools import lru_cache
 
 from cachetools import LRUCache
 
-from ..domain.alert import is_worse
-from ..domain.base import IncidentId
-from ..domain.manual import Silence
-from ..domain.texts.redaction import redact
-from ..store import Unit
-from ..store.paging import CurrentAlert
+from incident_commander.core.alert import is_worse
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.store import Unit
+from incident_commander.core.store.repositories.paging import CurrentAlert
+
 from .matching import ENVIRONMENTS, SERVICE_OR_MACHINE, Matcher, RouteCriteria, label_matchers, mistakes
 
 ALERTS_AT_ONCE = 200

@@ -7,17 +7,18 @@ from typing import Self
 
 from pydantic import model_validator
 
-from ..access.form_fields import Ahead, Line, Reason
-from ..domain.alert import DECLARED_SOURCE
-from ..domain.base import IncidentId, ServiceName, UtcDatetime, Value
-from ..domain.event import INSTALLATION
-from ..domain.incident import Incident
-from ..domain.manual import Silence, SilencedIncident, silenced_service
-from ..domain.matchers import Matchers, parse_matchers
-from ..domain.texts.redaction import redact
-from ..store import Database, Unit
-from ..store.incident_list import Moment
-from ..store.manual_changes import NotPossible, append, unfinished
+from incident_commander.core.access.form_fields import Ahead, Line, Reason
+from incident_commander.core.alert import DECLARED_SOURCE
+from incident_commander.core.base import IncidentId, ServiceName, UtcDatetime, Value
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.fixes.manual import Silence, SilencedIncident, silenced_service
+from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.matchers import Matchers, parse_matchers
+from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.manual_changes import NotPossible, append, unfinished
+from incident_commander.core.store.repositories.incident_list import Moment
+
 from .matching import mistakes
 from .silenced import covered_alerts, silence_matchers, silenced_incidents
 

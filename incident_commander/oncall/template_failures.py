@@ -3,8 +3,9 @@
 from collections.abc import Collection, Mapping
 from datetime import datetime
 
-from ..domain.base import UtcDatetime, Value
-from ..store import Unit
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.store import Unit
+
 from .channels import Channel
 from .phone_health import PhoneFailures
 

@@ -5,8 +5,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Literal, Self
 
-from ..domain.base import JsonObject, UtcDatetime, Value
-from ..store import Database, Unit
+from incident_commander.core.base import JsonObject, UtcDatetime, Value
+from incident_commander.core.store import Database, Unit
+
 from .channels.addresses import ContactAddress
 from .pager_testing import Tested
 from .routes.routing import Routing

@@ -1,20 +1,7 @@
 """Exports everything that a plugin needs to import. These names are stable; see `docs/development/plugins.md`."""
 
-from ..domain.base import JsonObject
-from ..domain.plan import Action
-from ..domain.ports import ActionFailed
-from ..domain.telemetry import (
-    AlertSignal,
-    Change,
-    LogRecord,
-    MetricSeries,
-    Observations,
-    Service,
-    Span,
-    Topology,
-    Window,
-)
-from ..extensions.contracts import (
+from incident_commander.core.base import JsonObject
+from incident_commander.core.extensions.contracts import (
     ActionExecutor,
     AlertSource,
     Controller,
@@ -24,6 +11,19 @@ from ..extensions.contracts import (
     InvalidRequest,
     Options,
     TelemetrySource,
+)
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.ports import ActionFailed
+from incident_commander.core.telemetry import (
+    AlertSignal,
+    Change,
+    LogRecord,
+    MetricSeries,
+    Observations,
+    Service,
+    Span,
+    Topology,
+    Window,
 )
 
 __all__ = [

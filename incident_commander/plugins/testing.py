@@ -13,19 +13,26 @@ from uuid import uuid4
 
 from pydantic import JsonValue
 
-from ..actions.catalogue import load_catalogue
-from ..actions.plugins import checked_state
-from ..analysis.root_cause.plugin_rules import findings_of
-from ..domain.base import ServiceName
-from ..domain.plan import Action
-from ..domain.plugins import PluginChoice
-from ..domain.telemetry import Observations, Window
-from ..extensions.contracts import ActionExecutor, AlertSource, EvidenceRule, InvalidRequest, Options, TelemetrySource
-from ..extensions.entry_points import Declared, declared, load, package_name
-from ..extensions.loading import Connected, check_type, name_problem, prepared
-from ..extensions.plugin import Plugin
-from ..ingest.sources.plugins import alerts_in
-from ..telemetry.plugins import PluginSource
+from incident_commander.alerts.sources.plugins import alerts_in
+from incident_commander.core.base import ServiceName
+from incident_commander.core.extensions.choice import PluginChoice
+from incident_commander.core.extensions.contracts import (
+    ActionExecutor,
+    AlertSource,
+    EvidenceRule,
+    InvalidRequest,
+    Options,
+    TelemetrySource,
+)
+from incident_commander.core.extensions.entry_points import Declared, declared, load, package_name
+from incident_commander.core.extensions.loading import Connected, check_type, name_problem, prepared
+from incident_commander.core.extensions.plugin import Plugin
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.telemetry import Observations, Window
+from incident_commander.diagnosis.root_cause.plugin_rules import findings_of
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.plugins import checked_state
+from incident_commander.telemetry.plugins import PluginSource
 
 __all__ = [
     "check_action_executor",

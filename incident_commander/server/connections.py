@@ -7,45 +7,45 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
-from .actions.catalogue import Catalogue
-from .actions.hosts.executor import HostExecutor
-from .actions.hosts.states import HostServices
-from .actions.irreversible import PersonForIrreversible
-from .actions.journal import JournalExecutor
-from .actions.plugins import plugin_executors
-from .actions.policy_file import load_policy
-from .actions.routing import RoutingExecutor
-from .domain.base import ServiceName
-from .domain.ports import ChangesPort, Clock, Environment, Policy
-from .domain.settings import Settings
-from .extensions.entry_points import built_in
-from .ingest import Intake
-from .onboarding.corrections import file_of, with_corrections
-from .onboarding.saved import NOTHING_SAVED, Saved, SavedWithRoutes
-from .paging.channels import SlackOverHttps, channels_of
-from .paging.on_call.roster import OnCall
-from .paging.routes.documents import routes_of
-from .paging.routes.routing import Routing
-from .paging.routes.routing_file import RoutingFile, load_routing
-from .reasoning.costs.budget import Limits
-from .reasoning.costs.prices import load_prices
-from .reasoning.models import load_models
-from .store import Database
-from .telemetry.connected import connected_sources
-from .telemetry.hosts.source import HostsSource
-from .telemetry.repositories import EarlierDeploys
-from .telemetry.sources import Sources, with_aws, with_hosts, with_kubernetes, with_prometheus
-from .telemetry.unconfigured import WallClock
-from .views.usage import UsageReports
+from incident_commander.alerts import Intake
+from incident_commander.core.base import ServiceName
+from incident_commander.core.extensions.entry_points import built_in
+from incident_commander.core.ports import ChangesPort, Clock, Environment, Policy
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+from incident_commander.fixes.catalogue import Catalogue
+from incident_commander.fixes.journal import JournalExecutor
+from incident_commander.fixes.plugins import plugin_executors
+from incident_commander.fixes.policy.irreversible import PersonForIrreversible
+from incident_commander.fixes.policy.policy_file import load_policy
+from incident_commander.fixes.routing import RoutingExecutor
+from incident_commander.llm.costs.budget import Limits
+from incident_commander.llm.costs.prices import load_prices
+from incident_commander.llm.models import load_models
+from incident_commander.oncall.channels import SlackOverHttps, channels_of
+from incident_commander.oncall.duty.roster import OnCall
+from incident_commander.oncall.routes.documents import routes_of
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.routes.routing_file import RoutingFile, load_routing
+from incident_commander.platforms.hosts.actions.executor import HostExecutor
+from incident_commander.platforms.hosts.actions.states import HostServices
+from incident_commander.platforms.hosts.telemetry.source import HostsSource
+from incident_commander.telemetry.connected import connected_sources
+from incident_commander.telemetry.repositories import EarlierDeploys
+from incident_commander.telemetry.sources import Sources, with_aws, with_hosts, with_kubernetes, with_prometheus
+from incident_commander.telemetry.unconfigured import WallClock
+from incident_commander.web.setup.corrections import file_of, with_corrections
+from incident_commander.web.setup.saved import NOTHING_SAVED, Saved, SavedWithRoutes
+from incident_commander.web.views.usage import UsageReports
 
 if TYPE_CHECKING:
-    from .aws import Aws, Handlers
-    from .hosts.client import Fleet
-    from .ingest.queue_messages import Queue
-    from .ingest.sqs import SqsConsumers
-    from .reasoning.ai_services import AiServices
-    from .telemetry.aws import AwsSource
-    from .telemetry.kubernetes import KubernetesSource
+    from incident_commander.alerts.queue_messages import Queue
+    from incident_commander.alerts.sqs import SqsConsumers
+    from incident_commander.core.aws.sdk import Aws, Handlers
+    from incident_commander.llm.ai_services import AiServices
+    from incident_commander.platforms.aws.telemetry import AwsSource
+    from incident_commander.platforms.hosts.client.client import Fleet
+    from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
 
 
 def sources_of(
@@ -79,7 +79,7 @@ def live_environment_of(
         return live, None
     policy = PersonForIrreversible(live.policy, catalogue, executor.irreversible)
     if settings.resources_file is not None:
-        from .actions.aws import load_resources
+        from incident_commander.platforms.aws.actions import load_resources
 
         live = replace(live, listing=load_resources(settings.resources_file))
     if (fleet := _fleet(settings)) is not None:
@@ -110,7 +110,7 @@ def aws_executor_of(
     """
     if settings.resources_file is None:
         return None
-    from .actions.aws import aws_executor, load_resources
+    from incident_commander.platforms.aws.actions import aws_executor, load_resources
 
     return aws_executor(load_resources(settings.resources_file), catalogue, database, clock, settings.runbook_secrets)
 
@@ -121,8 +121,8 @@ def kubernetes_executor_of(
     """Create the executor for Kubernetes. Return None if no cluster allows actions."""
     if settings.kubernetes_file is None:
         return None
-    from .actions.kubernetes.executor import KubernetesExecutor
-    from .kube.clusters_file import load_clusters
+    from incident_commander.platforms.kubernetes.actions.executor import KubernetesExecutor
+    from incident_commander.platforms.kubernetes.client.clusters_file import load_clusters
 
     clusters = load_clusters(settings.kubernetes_file)
     may_act = any(each.act_in for each in clusters.values())
@@ -189,7 +189,7 @@ def service_names(settings: Settings) -> Mapping[str, ServiceName]:
         return cast("Mapping[str, ServiceName]", off.last_good or {})
     if settings.resources_file is None:
         return {}
-    from .actions.aws import load_resources
+    from incident_commander.platforms.aws.actions import load_resources
 
     return load_resources(settings.resources_file).services
 
@@ -204,10 +204,10 @@ def queues_of(settings: Settings) -> "tuple[tuple[Queue, Aws], ...]":
     """
     if not settings.sqs_queue_urls:
         return ()
-    from .actions.aws import Resources, load_resources
-    from .aws import Aws
-    from .ingest.queue_messages import Queue
-    from .ingest.sqs import LIMITS
+    from incident_commander.alerts.queue_messages import Queue
+    from incident_commander.alerts.sqs import LIMITS
+    from incident_commander.core.aws.sdk import Aws
+    from incident_commander.platforms.aws.actions import Resources, load_resources
 
     named = Resources() if settings.resources_file is None else load_resources(settings.resources_file)
     found = []
@@ -227,7 +227,7 @@ def consumers(settings: Settings, intake: Intake) -> "SqsConsumers | None":
     ways = queues_of(settings)
     if not ways:
         return None
-    from .ingest.sqs import SqsConsumers
+    from incident_commander.alerts.sqs import SqsConsumers
 
     return SqsConsumers(ways, intake, settings.sns_topics)
 
@@ -241,7 +241,7 @@ def ai_services_of(settings: Settings, database: Database) -> "AiServices | None
     """
     if settings.ai == "off":
         return None
-    from .reasoning.ai_services import AiServices, AiSettings
+    from incident_commander.llm.ai_services import AiServices, AiSettings
 
     return AiServices(database, AiSettings.of(settings))
 
@@ -265,7 +265,7 @@ def usage_of(settings: Settings, database: Database) -> UsageReports:
 def _fleet(settings: Settings) -> "Fleet | None":
     if settings.hosts_file is None:
         return None
-    from .hosts import fleet  # It imports the AWS client.
+    from incident_commander.platforms.hosts.client import fleet  # It imports the AWS client.
 
     return fleet.load_fleet(settings)
 
@@ -273,9 +273,9 @@ def _fleet(settings: Settings) -> "Fleet | None":
 def _clusters(settings: Settings) -> "tuple[KubernetesSource, ...]":
     if settings.kubernetes_file is None:
         return ()
-    from .kube.client import Kube
-    from .kube.clusters_file import load_clusters
-    from .telemetry.kubernetes import KubernetesSource
+    from incident_commander.platforms.kubernetes.client.client import Kube
+    from incident_commander.platforms.kubernetes.client.clusters_file import load_clusters
+    from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
 
     return tuple(KubernetesSource(Kube(*each)) for each in load_clusters(settings.kubernetes_file).items())
 
@@ -291,8 +291,8 @@ def aws_sources_of(
     if settings.resources_file is None and not settings.aws_regions:
         return ()
     # Importing the AWS client is slow, so only do it if it is used.
-    from .actions.aws import Resources, load_resources
-    from .telemetry.aws import AwsAt, aws_sources
+    from incident_commander.platforms.aws.actions import Resources, load_resources
+    from incident_commander.platforms.aws.telemetry import AwsAt, aws_sources
 
     named = Resources() if settings.resources_file is None else load_resources(settings.resources_file)
     return aws_sources(

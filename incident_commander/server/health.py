@@ -5,24 +5,24 @@ from typing import TYPE_CHECKING
 
 from sqlalchemy.exc import SQLAlchemyError
 
-from .domain.health import SETUP_PATH, HealthRow
-from .domain.settings import Settings
-from .domain.texts.messages import as_sentence
-from .domain.texts.wording import counted
-from .extensions.status import plugin_rows
-from .onboarding.checks import NO_POLICY, source_rows
-from .onboarding.live import LiveConnections
-from .onboarding.live_model import LiveModel
-from .paging.service import Notifications
-from .response.slack.questions import SlackAsking
-from .response.workers import Workers
-from .store import Database, DatabaseClosed, shown_url
-from .telemetry.source import NOT_ASKED, SourceState
+from incident_commander.core.extensions.status import plugin_rows
+from incident_commander.core.health import SETUP_PATH, HealthRow
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database, DatabaseClosed, shown_url
+from incident_commander.core.texts.messages import as_sentence
+from incident_commander.core.texts.wording import counted
+from incident_commander.incidents.slack.questions import SlackAsking
+from incident_commander.incidents.workers import Workers
+from incident_commander.oncall.service import Notifications
+from incident_commander.telemetry.source import NOT_ASKED, SourceState
+from incident_commander.web.setup.checks import NO_POLICY, source_rows
+from incident_commander.web.setup.live import LiveConnections
+from incident_commander.web.setup.live_model import LiveModel
 
 if TYPE_CHECKING:
-    from .ingest.sqs import QueueState, SqsConsumers
-    from .reasoning.ai_services import AiServices
-    from .reasoning.model_catalogue import EndOfLifeCheck
+    from incident_commander.alerts.sqs import QueueState, SqsConsumers
+    from incident_commander.llm.ai_services import AiServices
+    from incident_commander.llm.model_catalogue import EndOfLifeCheck
 
 _ACTIONS = f"{SETUP_PATH}#actions"
 

@@ -7,9 +7,10 @@ from typing import cast
 
 from pydantic import SecretStr
 
-from ..domain.ports import ChangesPort
-from ..domain.settings import Settings
-from ..extensions.entry_points import built_in
+from incident_commander.core.extensions.entry_points import built_in
+from incident_commander.core.ports import ChangesPort
+from incident_commander.core.settings import Settings
+
 from .datadog import DatadogAt, DatadogSource
 from .log_files.source import LogFilesSource
 from .loki import LokiAt, LokiSource

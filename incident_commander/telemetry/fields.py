@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 from pydantic import JsonValue
 
-from ..domain.base import ServiceName
+from incident_commander.core.base import ServiceName
 
 Fields = dict[str, JsonValue]
 

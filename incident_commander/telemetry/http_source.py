@@ -3,8 +3,9 @@
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
-from ..domain.ports import SourceUnavailable
-from ..domain.telemetry import Gap, Incomplete
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete
+
 from .json_api import ApiError, JsonApi
 from .source import LastSeen, SourceState, State
 

@@ -15,8 +15,9 @@ from urllib.parse import urlsplit
 import httpx
 from pydantic import BaseModel, JsonValue, ValidationError
 
-from ..domain.breaker import Breaker, BreakerOpen
-from ..domain.texts.messages import first_mistake
+from incident_commander.core.texts.messages import first_mistake
+from incident_commander.core.utilities.breaker import Breaker, BreakerOpen
+
 from .http_answers import HttpResponse, TooLarge, answer_to, asked_pause, no_answer
 from .source import SourceMisconfigured
 

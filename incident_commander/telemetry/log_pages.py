@@ -7,8 +7,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Generic, TypeVar
 
-from ..domain.ports import SourceUnavailable
-from ..domain.telemetry import Gap, Incomplete, LogRecord, Window, as_sample
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, Window, as_sample
+
 from .json_api import ApiError
 from .ttl_cache import TtlCache
 

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable, Hashable, Iterable, Sequence
 from dataclasses import replace
 from typing import TypeVar
 
-from ..domain.ports import (
+from incident_commander.core.ports import (
     ChangesPort,
     LogsPort,
     MetricsPort,
@@ -18,7 +18,7 @@ from ..domain.ports import (
     TopologyPort,
     TracesPort,
 )
-from ..domain.telemetry import (
+from incident_commander.core.telemetry import (
     Change,
     Gap,
     Incomplete,
@@ -28,6 +28,7 @@ from ..domain.telemetry import (
     Topology,
     Window,
 )
+
 from .topology.assumed_calls import with_assumed_calls
 from .topology.latest import LatestTopology
 from .topology.merging import merged_topology

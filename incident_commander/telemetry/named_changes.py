@@ -3,12 +3,12 @@
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING
 
-from ..domain.ports import ChangesPort
-from ..domain.telemetry import Change, Window, with_gaps_of
+from incident_commander.core.ports import ChangesPort
+from incident_commander.core.telemetry import Change, Window, with_gaps_of
 
 if TYPE_CHECKING:
-    from .aws import AwsSource
-    from .aws.names import Names
+    from incident_commander.platforms.aws.telemetry import AwsSource
+    from incident_commander.platforms.aws.telemetry.names import Names
 
 
 class NamedChanges:

@@ -10,11 +10,22 @@ from typing import TypeVar
 import numpy as np
 from pydantic import TypeAdapter
 
-from ..domain.ports import SourceUnavailable
-from ..domain.settings import Settings
-from ..domain.telemetry import Change, Gap, Incomplete, LogRecord, MetricSeries, Signal, Span, Topology, Window
-from ..extensions.loading import READER_METHODS, plugins_of
-from ..extensions.plugin import Plugin, PluginFailed
+from incident_commander.core.extensions.loading import READER_METHODS, plugins_of
+from incident_commander.core.extensions.plugin import Plugin, PluginFailed
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.settings import Settings
+from incident_commander.core.telemetry import (
+    Change,
+    Gap,
+    Incomplete,
+    LogRecord,
+    MetricSeries,
+    Signal,
+    Span,
+    Topology,
+    Window,
+)
+
 from .source import LastSeen, SourceState, told
 from .sources import Sources, with_changes
 

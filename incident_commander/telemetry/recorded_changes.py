@@ -3,11 +3,11 @@
 from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
 
-from ..domain.base import ServiceName
-from ..domain.change import ReportedChange
-from ..domain.ports import SourceUnavailable
-from ..domain.telemetry import Change, Gap, Window
-from ..store import Database
+from incident_commander.core.base import ServiceName
+from incident_commander.core.change import ReportedChange
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import Change, Gap, Window
 
 _REMEMBERED = timedelta(days=90)
 _MOST_DEPLOYS = 50

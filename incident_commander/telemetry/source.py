@@ -5,8 +5,8 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Literal, Protocol
 
-from ..domain.telemetry import Gap, Signal
-from ..domain.texts.messages import some_of
+from incident_commander.core.telemetry import Gap, Signal
+from incident_commander.core.texts.messages import some_of
 
 State = Literal["ok", "degraded", "down", "off"]
 NOT_ASKED = "not asked yet"

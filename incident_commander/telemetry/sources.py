@@ -6,7 +6,8 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Any
 
-from ..domain.ports import (
+from incident_commander.core.diagnosis.risk import CapacityPort
+from incident_commander.core.ports import (
     AlertRulesPort,
     ChangesPort,
     Clock,
@@ -23,10 +24,10 @@ from ..domain.ports import (
     TopologyPort,
     TracesPort,
 )
-from ..domain.risk import CapacityPort
-from ..domain.telemetry import Change, LogSearch, Window
-from .hosts.capacities import HostCapacities
-from .hosts.source import HostsSource
+from incident_commander.core.telemetry import Change, LogSearch, Window
+from incident_commander.platforms.hosts.telemetry.capacities import HostCapacities
+from incident_commander.platforms.hosts.telemetry.source import HostsSource
+
 from .log_files.source import LogFilesSource
 from .merging import MergedChanges, MergedLogs, MergedMetrics, MergedTopology, MergedTraces, PlacedMetrics
 from .named_changes import NamedChanges
@@ -37,8 +38,8 @@ from .topology.renaming import under_main_names
 from .unconfigured import NoTelemetry, live_environment
 
 if TYPE_CHECKING:
-    from .aws import AwsSource
-    from .kubernetes import KubernetesSource
+    from incident_commander.platforms.aws.telemetry import AwsSource
+    from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
 
 REFRESH_SECONDS = 240.0
 """The pause between two readings of the AWS inventory. It is shorter than the time for which an inventory is valid."""

@@ -7,10 +7,11 @@ from typing import Annotated
 
 from pydantic import BeforeValidator, Field, JsonValue, StringConstraints, field_validator, model_validator
 
-from ..domain.base import ServiceName, Value
-from ..domain.files.toml import TomlFile
-from ..domain.telemetry import Machine, Service, Topology
-from ..domain.texts.wording import counted
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.files.toml import TomlFile
+from incident_commander.core.telemetry import Machine, Service, Topology
+from incident_commander.core.texts.wording import counted
+
 from .log_files.time_formats import TimeFormat
 from .log_files.time_zones import named_zone
 from .prometheus.queries import Facts

@@ -5,11 +5,11 @@ from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime
 
-from ..domain.base import utc_now
-from ..domain.cluster import ClusterState
-from ..domain.findings import Impact
-from ..domain.incident import ClockKind
-from ..domain.ports import (
+from incident_commander.core.base import utc_now
+from incident_commander.core.diagnosis.findings import Impact
+from incident_commander.core.incident import ClockKind
+from incident_commander.core.kubernetes import ClusterState
+from incident_commander.core.ports import (
     AlertRulesPort,
     ChangesPort,
     Clock,
@@ -21,7 +21,7 @@ from ..domain.ports import (
     TopologyPort,
     TracesPort,
 )
-from ..domain.telemetry import Change, Gap, LogRecord, MetricSeries, Signal, Span, Topology, Window
+from incident_commander.core.telemetry import Change, Gap, LogRecord, MetricSeries, Signal, Span, Topology, Window
 
 _REMEDY = "connect one on the Setup page"
 _FOR_LOGS = "connect a log server, or list your log files in IC_TOPOLOGY_FILE"

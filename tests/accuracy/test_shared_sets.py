@@ -4,7 +4,6 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.agents.diagnosis import diagnose
 from incident_commander.bench.causes.labelled import LabelledCase
 from incident_commander.bench.causes.scores import CaseScore, Label, score
 from incident_commander.bench.causes.sets import sets_in
@@ -12,6 +11,7 @@ from incident_commander.bench.public_data.logs import run_logs
 from incident_commander.bench.public_data.nab import run_nab
 from incident_commander.bench.public_data.petshop import run_petshop
 from incident_commander.bench.public_data.rootcause import run_rootcause
+from incident_commander.fixes.agents.diagnosis import diagnose
 
 from ..running import PUBLIC_DATA
 from .floors import Measure, assert_meets_floors, mistakes, stored_floors, successes

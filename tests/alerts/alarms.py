@@ -2,7 +2,7 @@
 
 from pydantic import JsonValue
 
-from incident_commander.domain.base import JsonObject
+from incident_commander.core.base import JsonObject
 
 ACCOUNT = "111122223333"
 REGION = "eu-west-1"

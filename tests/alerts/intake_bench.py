@@ -6,12 +6,12 @@ from datetime import datetime, timedelta
 
 from pydantic import JsonValue
 
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.event import Event
-from incident_commander.domain.incident import Incident
-from incident_commander.ingest import AlertOutcome, Intake, parse_alertmanager, parse_generic
-from incident_commander.store import Database
+from incident_commander.alerts import AlertOutcome, Intake, parse_alertmanager, parse_generic
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import Event
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Database
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from .worlds import NOON, Worlds

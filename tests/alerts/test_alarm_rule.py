@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.domain.alarm_rule import alarms_in
+from incident_commander.core.aws.alarm_rule import alarms_in
 
 
 @pytest.mark.parametrize(

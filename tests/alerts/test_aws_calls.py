@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.ingest.bad_alert import BadAlert
-from incident_commander.ingest.sources.eventbridge import parse_eventbridge
+from incident_commander.alerts.parsing.bad_alert import BadAlert
+from incident_commander.alerts.sources.eventbridge import parse_eventbridge
 
 NOW = datetime(2026, 1, 31, 12, tzinfo=UTC)
 

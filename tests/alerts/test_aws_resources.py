@@ -5,15 +5,15 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from incident_commander.domain.telemetry import AccountNames, Service, Topology
-from incident_commander.ingest.aws_resources import with_resource_names
-from incident_commander.ingest.sources.cloudwatch import Origin, read_alarm_messages
-from incident_commander.paging.matching import SERVICES, Matcher, RouteCriteria
-from incident_commander.response.account_state import accounts_of
+from incident_commander.alerts.naming.aws_resources import with_resource_names
+from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_messages
+from incident_commander.core.telemetry import AccountNames, Service, Topology
+from incident_commander.incidents.collecting.account_state import accounts_of
+from incident_commander.oncall.matching import SERVICES, Matcher, RouteCriteria
 from incident_commander.telemetry.merging import MergedTopology
 from incident_commander.telemetry.topology import latest
 
-from ..store.databases import opened
+from ..core.store.databases import opened
 from .alarms import ACCOUNT, REGION, message
 from .intake_bench import IntakeBench
 from .worlds import NOON, FixedTopology, Worlds

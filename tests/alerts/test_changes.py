@@ -5,10 +5,10 @@ from datetime import UTC, datetime
 import pytest
 from pydantic import JsonValue
 
-from incident_commander.domain.base import JsonObject
-from incident_commander.domain.change import ReportedChange
-from incident_commander.ingest.bad_alert import BadAlert
-from incident_commander.ingest.sources.eventbridge import parse_eventbridge
+from incident_commander.alerts.parsing.bad_alert import BadAlert
+from incident_commander.alerts.sources.eventbridge import parse_eventbridge
+from incident_commander.core.base import JsonObject
+from incident_commander.core.change import ReportedChange
 
 NOW = datetime(2026, 3, 1, 12, tzinfo=UTC)
 

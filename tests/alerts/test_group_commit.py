@@ -9,11 +9,12 @@ from pathlib import Path
 import pytest
 from sqlalchemy import Engine, event
 
-from incident_commander.domain.base import Fingerprint
-from incident_commander.ingest import Intake, Overloaded, correlation
-from incident_commander.store import Database, DatabaseClosed
+from incident_commander.alerts import Intake, Overloaded
+from incident_commander.alerts.grouping import correlation
+from incident_commander.core.base import Fingerprint
+from incident_commander.core.store import Database, DatabaseClosed
 
-from ..store.databases import opened
+from ..core.store.databases import opened
 from .intake_bench import IntakeBench
 from .test_intake import alert
 from .worlds import Worlds
@@ -78,7 +79,7 @@ async def test_every_request_fails_when_the_database_rejects_writes(database: Da
 async def test_a_single_alert_does_not_wait_for_all_of_a_large_request(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("incident_commander.ingest.group_commit.ALERTS_PER_TRANSACTION", 10)
+    monkeypatch.setattr("incident_commander.alerts.group_commit.ALERTS_PER_TRANSACTION", 10)
     intake, answered = _intake(database), []
 
     async def send(name: str, alerts: int) -> None:
@@ -100,7 +101,7 @@ CRITICAL = {"alertname": "Down", "service": "checkout", "severity": "critical"}
 
 @pytest.fixture
 def bench(database: Database, monkeypatch: pytest.MonkeyPatch) -> IntakeBench:
-    monkeypatch.setattr("incident_commander.ingest.group_commit.ALERTS_PER_TRANSACTION", 10)
+    monkeypatch.setattr("incident_commander.alerts.group_commit.ALERTS_PER_TRANSACTION", 10)
     return IntakeBench(database)
 
 
@@ -134,7 +135,7 @@ async def test_deliveries_of_one_alert_keep_their_order_when_it_gets_more_severe
 
 
 async def test_a_critical_alert_is_admitted_while_warnings_are_refused(bench: IntakeBench, monkeypatch) -> None:
-    monkeypatch.setattr("incident_commander.ingest.intake.MAX_WAITING", 5)
+    monkeypatch.setattr("incident_commander.alerts.intake.MAX_WAITING", 5)
     _, refused, (critical,) = await asyncio.gather(
         bench.fire(*_warnings(range(5))), bench.fire(*_warnings(range(5, 6))), bench.fire(CRITICAL),
         return_exceptions=True,

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.ingest import parse_prometheus
+from incident_commander.alerts import parse_prometheus
 
-from ..store.databases import opened
+from ..core.store.databases import opened
 from .intake_bench import MINUTE, IntakeBench, at
 
 HEARTBEAT = {"alertname": "Watchdog", "severity": "none"}

@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.ingest.identity import are_stages_apart, identify, service
+from incident_commander.alerts.naming.identity import are_stages_apart, identify, service
 
 STATE_METRICS = {
     "container": "kube-state-metrics",

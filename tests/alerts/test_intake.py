@@ -8,18 +8,18 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.alert import Alert, AlertSource, AlertStatus
-from incident_commander.domain.base import IncidentId, ServiceName
-from incident_commander.domain.event import Event
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.record import grouping_reasons
-from incident_commander.ingest import Intake, Overloaded
-from incident_commander.ingest.labels import fingerprint, service
-from incident_commander.ingest.words.severity import severity
-from incident_commander.store import Database
+from incident_commander.alerts import Intake, Overloaded
+from incident_commander.alerts.parsing.labels import fingerprint, service
+from incident_commander.alerts.words.severity import severity
+from incident_commander.core.alert import Alert, AlertSource, AlertStatus
+from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.event import Event
+from incident_commander.core.incident import Incident
+from incident_commander.core.record import grouping_reasons
+from incident_commander.core.store import Database
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
-from ..store.databases import opened
+from ..core.store.databases import opened
 from .worlds import NOON, BrokenTopology, SetClock, Worlds
 
 MINUTE = timedelta(minutes=1)
@@ -362,7 +362,7 @@ async def test_a_senders_name_for_a_service_is_translated_to_our_name(
 
 
 async def test_while_too_many_alerts_wait_others_are_refused(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("incident_commander.ingest.intake.MAX_WAITING", 2)
+    monkeypatch.setattr("incident_commander.alerts.intake.MAX_WAITING", 2)
     answers = await asyncio.gather(*(bench.intake.accept([alert()]) for _ in range(4)), return_exceptions=True)
     assert sum(isinstance(answer, Overloaded) for answer in answers) == 2
     assert await bench.accept(alert()) == ["resent"]

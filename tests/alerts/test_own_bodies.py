@@ -2,11 +2,11 @@
 
 import pytest
 
-from incident_commander.ingest import BadAlert, parse_generic
-from incident_commander.ingest.identity import identify
-from incident_commander.ingest.labels import fingerprint
+from incident_commander.alerts import BadAlert, parse_generic
+from incident_commander.alerts.naming.identity import identify
+from incident_commander.alerts.parsing.labels import fingerprint
 
-from ..store.databases import opened, sqlite_home
+from ..core.store.databases import opened, sqlite_home
 from .intake_bench import IntakeBench
 from .worlds import NOON
 

@@ -9,9 +9,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import JsonValue
 
-from incident_commander.domain.base import JsonObject
-from incident_commander.ingest import BadAlert, Parsed, parse_alertmanager, parse_prometheus
-from incident_commander.ingest.limits import MAX_ALERTS, MAX_LABELS, MAX_TEXT_CHARACTERS
+from incident_commander.alerts import BadAlert, Parsed, parse_alertmanager, parse_prometheus
+from incident_commander.alerts.parsing.limits import MAX_ALERTS, MAX_LABELS, MAX_TEXT_CHARACTERS
+from incident_commander.core.base import JsonObject
 
 NOW = datetime(2026, 3, 1, 12, tzinfo=UTC)
 LABELS: JsonObject = {"alertname": "HighErrorRate", "service": "checkout", "severity": "page", "empty": ""}

@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.telemetry import Window
-from incident_commander.ingest import Intake, Overloaded
-from incident_commander.store import Database
+from incident_commander.alerts import Intake, Overloaded
+from incident_commander.core.base import IncidentId
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import Window
 
-from ..store.databases import NOON, opened, reported_change
+from ..core.store.databases import NOON, opened, reported_change
 from .worlds import Worlds
 
 
@@ -38,7 +38,7 @@ async def test_changes_are_durable_once_and_open_no_incident(database: Database)
 async def test_too_many_posts_of_changes_at_once_are_turned_away(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("incident_commander.ingest.intake.MAX_WAITING", 2)
+    monkeypatch.setattr("incident_commander.alerts.intake.MAX_WAITING", 2)
     intake = Intake(database, Worlds(), _never)
     posts = [intake.record_changes([reported_change(f"d-{index}")]) for index in range(4)]
     answers = await asyncio.gather(*posts, return_exceptions=True)

@@ -11,13 +11,13 @@ from pathlib import Path
 import pytest
 from pydantic import JsonValue
 
-from incident_commander.ingest import BadAlert, Parsed, TooManyAlerts, parse_alertmanager, parse_generic
-from incident_commander.ingest.limits import MAX_ALERTS
-from incident_commander.ingest.sources import Post, any_sender
-from incident_commander.ingest.sources.generic import read_webhook
-from incident_commander.ingest.webhooks.conversion import recognise_sender
-from incident_commander.ingest.webhooks.examples import example_bodies, example_problems
-from incident_commander.ingest.webhooks.sender_file import Sender, SenderFileError, built_in_senders, load_senders
+from incident_commander.alerts import BadAlert, Parsed, TooManyAlerts, parse_alertmanager, parse_generic
+from incident_commander.alerts.parsing.limits import MAX_ALERTS
+from incident_commander.alerts.sources import Post, any_sender
+from incident_commander.alerts.sources.generic import read_webhook
+from incident_commander.alerts.webhooks.conversion import recognise_sender
+from incident_commander.alerts.webhooks.examples import example_bodies, example_problems
+from incident_commander.alerts.webhooks.sender_file import Sender, SenderFileError, built_in_senders, load_senders
 
 NOW = datetime(2026, 3, 1, 12, 30, tzinfo=UTC)
 DOCS = Path(__file__).parents[2] / "docs"

@@ -3,7 +3,7 @@
 import pytest
 from pydantic import ValidationError
 
-from incident_commander.ingest.words.severity import (
+from incident_commander.alerts.words.severity import (
     SeverityWords,
     note_unknown_severity,
     severity,

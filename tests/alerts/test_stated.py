@@ -4,13 +4,13 @@ import json
 
 import pytest
 
-from incident_commander.api.preview import preview
-from incident_commander.ingest import parse_generic
-from incident_commander.ingest.opsgenie.alerts import read_alert
-from incident_commander.paging.matching import RouteCriteria
-from incident_commander.paging.routes.routing_file import Route
+from incident_commander.alerts import parse_generic
+from incident_commander.alerts.opsgenie.alerts import read_alert
+from incident_commander.oncall.matching import RouteCriteria
+from incident_commander.oncall.routes.routing_file import Route
+from incident_commander.web.api.alerts.preview import preview
 
-from ..store.databases import opened
+from ..core.store.databases import opened
 from .intake_bench import IntakeBench
 from .worlds import NOON
 

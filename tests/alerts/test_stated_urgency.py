@@ -4,9 +4,9 @@ from datetime import UTC, datetime
 
 import pytest
 
-from incident_commander.ingest import parse_alertmanager, parse_generic, parse_pagerduty, parse_prometheus
-from incident_commander.ingest.sources.cloudwatch import Origin, read_alarm_event, read_alarm_messages
-from incident_commander.ingest.words.severity import severity
+from incident_commander.alerts import parse_alertmanager, parse_generic, parse_pagerduty, parse_prometheus
+from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_event, read_alarm_messages
+from incident_commander.alerts.words.severity import severity
 
 NOW = datetime(2026, 3, 1, 12, tzinfo=UTC)
 ORIGIN = Origin("111122223333", "eu-west-1", NOW, "eventbridge", NOW)

@@ -3,12 +3,12 @@
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.base import RunId, ServiceName
-from incident_commander.domain.incident import ClockKind
-from incident_commander.domain.ports import Environment, SourceUnavailable, TopologyPort, UnknownPracticeRun
-from incident_commander.domain.telemetry import Gap, Service, Topology
-from incident_commander.domain.traits import traits_of
+from incident_commander.core.base import RunId, ServiceName
+from incident_commander.core.incident import ClockKind
+from incident_commander.core.ports import Environment, SourceUnavailable, TopologyPort, UnknownPracticeRun
+from incident_commander.core.telemetry import Gap, Service, Topology
+from incident_commander.core.traits import traits_of
+from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.telemetry.unconfigured import live_environment
 
 NOON = datetime(2026, 3, 1, 12, tzinfo=UTC)

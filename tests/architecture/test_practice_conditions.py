@@ -11,9 +11,9 @@ NOT_PRODUCTION = ("bench/", "practice/", "sandbox/")
 PRODUCTION = ("actions/", "agents/", "api/", "business/", "ingest/", "paging/", "response/")
 
 ALLOWED = {
-    "api/incidents.py": 1,  # the filter of the list of incidents
-    "store/incidents.py": 1,  # the same filter in SQL
-    "store/passages.py": 1,  # the rows of one environment
+    "web/api/incidents/routes.py": 1,  # the filter of the list of incidents
+    "core/store/repositories/incidents.py": 1,  # the same filter in SQL
+    "core/store/repositories/passages.py": 1,  # the rows of one environment
 }
 
 
@@ -54,21 +54,21 @@ def found(*names: str) -> Counter[str]:
 
 
 def test_only_filters_of_stored_rows_test_for_a_practice_run() -> None:
-    assert found("practice_run") == ALLOWED, "ask for a trait (domain/traits.py) or a port of the environment instead"
+    assert found("practice_run") == ALLOWED, "ask for a trait (core/traits.py) or a port of the environment instead"
 
 
 def test_grouping_uses_the_id_of_a_run_only_as_a_key() -> None:
-    for name in ("events", "grouping", "placement"):
+    for name in ("events", "matching", "placement"):
         assert not conditions(
-            (SOURCE / "ingest" / f"{name}.py").read_text(encoding="utf-8"), frozenset({"run", "_run"})
+            (SOURCE / "alerts/grouping" / f"{name}.py").read_text(encoding="utf-8"), frozenset({"run", "_run"})
         )
 
 
 def test_the_trait_simulated_decides_only_labels() -> None:
     labelling = {
-        "agents/updates.py",
-        "response/memory.py",
-        "response/slack/message.py",
+        "incidents/updates.py",
+        "incidents/learning/memory.py",
+        "incidents/slack/message.py",
     }
     assert {path for path in found("simulated") if path.startswith(PRODUCTION)} == labelling
 

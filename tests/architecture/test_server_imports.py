@@ -13,7 +13,7 @@ SERVER = """
 import pkgutil, sys
 from importlib import import_module
 
-from incident_commander.cli import main
+from incident_commander.server.cli import main
 
 for arguments in (["up", "--help"], ["worker", "--help"]):
     sys.argv[1:] = arguments

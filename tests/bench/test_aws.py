@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from incident_commander.bench.aws import ANSWER_SECONDS, aws_figures
+from incident_commander.bench.performance.aws import ANSWER_SECONDS, aws_figures
 
 
 def test_calls_are_timed_from_their_beginning_and_the_environment_is_as_before(monkeypatch: pytest.MonkeyPatch) -> None:

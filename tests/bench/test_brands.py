@@ -3,10 +3,10 @@
 import pytest
 
 from incident_commander.bench.month.brands import with_services
-from incident_commander.sandbox.answers import Course, finish
-from incident_commander.sandbox.scenarios import draw, scenario_named
-from incident_commander.sandbox.topology import load_company
-from incident_commander.sandbox.world import World
+from incident_commander.demo.simulator.hindsight.answers import Course, finish
+from incident_commander.demo.simulator.scenarios import draw, scenario_named
+from incident_commander.demo.simulator.topology import load_company
+from incident_commander.demo.simulator.world import World
 
 SHOP = load_company()
 

@@ -3,7 +3,7 @@
 import pytest
 
 from incident_commander.bench.chaos.servers import NotInstalled
-from incident_commander.bench.growth import measure_growth
+from incident_commander.bench.performance.growth import measure_growth
 
 pytestmark = pytest.mark.usefixtures("external_programs")
 

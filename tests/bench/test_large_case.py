@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.bench.diagnose import DiagnoseRun, diagnose_figures, run_cluster, run_diagnose
-from incident_commander.bench.large_case import METRICS, MINUTES, write_large_case
+from incident_commander.bench.performance.diagnose import DiagnoseRun, diagnose_figures, run_cluster, run_diagnose
+from incident_commander.bench.performance.large_case import METRICS, MINUTES, write_large_case
 from incident_commander.telemetry.case_folder import read_case
 
 

@@ -1,9 +1,9 @@
 """The generated telemetry of `bench investigate` has the size that was asked for, and shows its fault."""
 
-from incident_commander.bench.large_window import FAILING, LargeWindow
-from incident_commander.reasoning.summary.summarising import summarise
+from incident_commander.bench.performance.large_window import FAILING, LargeWindow
+from incident_commander.incidents.summaries.content.summarising import summarise
 
-from ..agents.shop import NOW
+from ..fixes.agents.shop import NOW
 
 
 def test_the_first_clue_is_about_the_failing_service():

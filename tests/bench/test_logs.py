@@ -7,9 +7,9 @@ from hypothesis import strategies as st
 from typer.testing import CliRunner
 
 from incident_commander.bench.commands import app
+from incident_commander.bench.input_files import BadData
 from incident_commander.bench.public_data.log_data import read_labelled_logs
 from incident_commander.bench.public_data.logs import grouping_accuracy, logs_table, run_logs
-from incident_commander.bench.reading import BadData
 
 from ..running import PUBLIC_DATA
 

@@ -12,8 +12,8 @@ from incident_commander.bench import app
 from incident_commander.bench.month.problems import ActionTaken, Damage, Problem, damage, draw_month
 from incident_commander.bench.month.scores import score
 from incident_commander.bench.month.tables import month_tables
-from incident_commander.domain.practice import Course, Courses, Flow
-from incident_commander.sandbox import load_assumptions
+from incident_commander.core.practice import Course, Courses, Flow
+from incident_commander.demo.simulator import load_assumptions
 
 START = datetime(2026, 3, 2, tzinfo=UTC)
 QUIET = Damage(outage=False, repair_seconds=0, requests=0, cost_usd=0)

@@ -15,7 +15,7 @@ from incident_commander.bench.commands import app
 from incident_commander.bench.public_data.nab_corpus import CostMatrix, LabelledSeries, read_corpus, read_series
 from incident_commander.bench.public_data.nab_scoring import NEVER, best_threshold, judge_rows, nab_score
 from incident_commander.bench.public_data.nab_validation import cross_validate
-from incident_commander.domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
 
 from ..running import PUBLIC_DATA
 

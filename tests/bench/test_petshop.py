@@ -9,9 +9,9 @@ import pytest
 from typer.testing import CliRunner
 
 from incident_commander.bench.commands import app
+from incident_commander.bench.input_files import BadData
 from incident_commander.bench.public_data.petshop import PetShopResult, petshop_table, run_petshop
 from incident_commander.bench.public_data.petshop_data import read_graph, read_metrics, read_petshop
-from incident_commander.bench.reading import BadData
 
 from ..running import PUBLIC_DATA, REPOSITORY
 

@@ -4,7 +4,7 @@ from pathlib import Path
 import pytest
 from pydantic import TypeAdapter
 
-from incident_commander.bench.reading import BadData, read_json, read_text
+from incident_commander.bench.input_files import BadData, read_json, read_text
 
 NUMBERS = TypeAdapter(dict[str, float])
 

@@ -5,8 +5,8 @@ import pytest
 from typer.testing import CliRunner
 
 from incident_commander.bench.commands import app
+from incident_commander.bench.input_files import BadData
 from incident_commander.bench.public_data.rootcause import f1, rootcause_table, run_rootcause
-from incident_commander.bench.reading import BadData
 
 from ..running import PUBLIC_DATA
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from incident_commander.analysis.risks import assess
-from incident_commander.bench.sources import FLEET_SERVICES, scan_fleet, source_figures
-from incident_commander.domain.base import utc_now
+from incident_commander.bench.performance.sources import FLEET_SERVICES, scan_fleet, source_figures
+from incident_commander.core.base import utc_now
+from incident_commander.diagnosis.risks import assess
 
 from ..running import require_program
 

@@ -6,8 +6,8 @@ from itertools import islice
 
 import pytest
 
-from incident_commander.bench.http_load import Refusal, post_all, post_at_rate
-from incident_commander.bench.storms import bodies
+from incident_commander.bench.performance.http_load import Refusal, post_all, post_at_rate
+from incident_commander.bench.performance.storms import bodies
 
 
 class _Server:

@@ -6,17 +6,17 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.analysis.call_graph import call_graph
+from incident_commander.diagnosis.call_graph import call_graph
 
-from ..analysis.observations.test_walk import ALERTED, FAILING, NOW, POOL_FULL
+from ..diagnosis.observations.test_walk import ALERTED, FAILING, NOW, POOL_FULL
 
-MODULE = "incident_commander.analysis.facts"
+MODULE = "incident_commander.diagnosis.facts"
 
 
 @pytest.fixture
 def facts(monkeypatch):
     monkeypatch.delitem(sys.modules, MODULE, raising=False)
-    with pytest.warns(DeprecationWarning, match="is now incident_commander.analysis.observations"):
+    with pytest.warns(DeprecationWarning, match="is now incident_commander.diagnosis.observations"):
         return importlib.import_module(MODULE)
 
 

@@ -10,9 +10,9 @@ import pytest
 
 from incident_commander.bench.chaos.installation import Installation
 from incident_commander.bench.chaos.servers import receiver
-from incident_commander.store import migrate
-from incident_commander.store.data_version import DATA_VERSION, RELEASE_SERIES
-from incident_commander.store.migrations import downgrade
+from incident_commander.core.store import migrate
+from incident_commander.core.store.data_version import DATA_VERSION, RELEASE_SERIES
+from incident_commander.core.store.migrations import downgrade
 
 from ..postgres import LONG_POSTGRESQL
 from ..running import REPOSITORY, wait_until

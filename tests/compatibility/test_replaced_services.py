@@ -6,15 +6,14 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from incident_commander.actions.former_targets import plan_as_listed
-from incident_commander.actions.policy import FilePolicy
-from incident_commander.business.former_prices import under_priced_names
-from incident_commander.business.impact import Outage
-from incident_commander.domain.impact import Costs, Price, Range
-from incident_commander.domain.plan import Action, Plan
-from incident_commander.domain.policy import Circumstances
-from incident_commander.domain.risk import Risk
-from incident_commander.domain.telemetry import (
+from incident_commander.alerts import Intake
+from incident_commander.alerts.naming.aws_resources import with_resource_names
+from incident_commander.core.diagnosis.risk import Risk
+from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.fixes.policy import Circumstances
+from incident_commander.core.impact import Costs, Price, Range
+from incident_commander.core.store.repositories.incident_list import Filters
+from incident_commander.core.telemetry import (
     Change,
     FormerName,
     Inference,
@@ -24,18 +23,23 @@ from incident_commander.domain.telemetry import (
     Topology,
     Window,
 )
-from incident_commander.ingest import Intake
-from incident_commander.ingest.aws_resources import with_resource_names
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.paging.routes.routing_file import RoutingFile
-from incident_commander.paging.silences import IncidentSilenceAsked, silence_incident
-from incident_commander.response.former_names import former_symptoms, successors_in, with_inherited_telemetry
-from incident_commander.risks.routes import RiskRoutes
-from incident_commander.store.incident_list import Filters
+from incident_commander.fixes.policy.former_targets import plan_as_listed
+from incident_commander.fixes.policy.policy import FilePolicy
+from incident_commander.incidents.collecting.former_names import (
+    former_symptoms,
+    successors_in,
+    with_inherited_telemetry,
+)
+from incident_commander.incidents.impact.former_prices import under_priced_names
+from incident_commander.incidents.impact.impact import Outage
+from incident_commander.incidents.risks.routes import RiskRoutes
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.routes.routing_file import RoutingFile
+from incident_commander.oncall.silences import IncidentSilenceAsked, silence_incident
 from incident_commander.telemetry.topology.merging import merged_topology
 
-from ..ingest.worlds import NOON, Worlds
-from ..paging.team import team
+from ..alerts.worlds import NOON, Worlds
+from ..oncall.team import team
 from ..telemetry.topology.test_platforms import serving
 from .renamed_services.systems import MONITORED, TASKS, labels_in
 

@@ -9,19 +9,19 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.consensus.certificate import verify_certificate
-from incident_commander.domain.event import Event, NewEvent
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.practice import PracticeRun
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.replay.stored_votes import StoredVotes
-from incident_commander.replay.vote_again import Subject, replay
-from incident_commander.views.timeline import timeline_row
+from incident_commander.core.event import Event, NewEvent
+from incident_commander.core.incident import Incident
+from incident_commander.core.practice import PracticeRun
+from incident_commander.core.record import IncidentRecord
+from incident_commander.demo.replay.stored_votes import StoredVotes
+from incident_commander.demo.replay.vote_again import Subject, replay
+from incident_commander.fixes.consensus.certificate import verify_certificate
+from incident_commander.web.views.incident.timeline import timeline_row
 
-from ..analysis.advice import NOVA
-from ..model_trial.cases import run, write_unfamiliar
-from ..model_trial.conftest import without_recordings  # noqa: F401
-from ..response.scripted import scripted_incident
+from ..bench.model_trial.cases import run, write_unfamiliar
+from ..bench.model_trial.conftest import without_recordings  # noqa: F401
+from ..diagnosis.advice import NOVA
+from ..incidents.scripted import scripted_incident
 
 FOLDER = Path(__file__).with_name("with_advice")
 STORED = json.loads(gzip.decompress((FOLDER / "incident.json.gz").read_bytes()))

@@ -9,9 +9,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import JsonValue, ValidationError
 
-from incident_commander.domain.base import ServiceName, canonical_json
-from incident_commander.domain.plan import Action, Check, Plan
-from incident_commander.domain.telemetry import Topology, Window
+from incident_commander.core.base import ServiceName, canonical_json
+from incident_commander.core.fixes.plan import Action, Check, Plan
+from incident_commander.core.telemetry import Topology, Window
 
 NOON = datetime(2026, 3, 1, 12, tzinfo=UTC)
 texts = st.text(st.characters(codec="utf-8"), max_size=20)

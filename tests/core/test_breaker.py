@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.domain.breaker import Breaker, BreakerOpen
+from incident_commander.core.utilities.breaker import Breaker, BreakerOpen
 
 
 class Hands:

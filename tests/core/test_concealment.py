@@ -4,13 +4,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.agents.postmortem.markdown import plain_sentence
-from incident_commander.analysis.words import quoted
-from incident_commander.domain.concealment import conceal
-from incident_commander.domain.findings import Diagnosis, Evidence, Hypothesis
-from incident_commander.domain.log_access import limit_logs_to
-from incident_commander.domain.texts.wording import one_line
-from tests.ui import story
+from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, Hypothesis
+from incident_commander.core.privacy.concealment import conceal
+from incident_commander.core.privacy.log_access import limit_logs_to
+from incident_commander.core.texts.wording import one_line
+from incident_commander.diagnosis.words import quoted
+from incident_commander.incidents.postmortem.markdown import plain_sentence
+from tests.web.ui import story
 
 VISITOR, WEB = (), ("web",)
 

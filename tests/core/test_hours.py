@@ -7,7 +7,7 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from incident_commander.domain.hours import weekly_hours
+from incident_commander.core.utilities.hours import weekly_hours
 
 MONDAY = datetime(2026, 11, 23, tzinfo=UTC)
 

@@ -3,7 +3,7 @@
 import pytest
 from pydantic import BaseModel, ValidationError
 
-from incident_commander.domain.texts.messages import first_mistake, some_of
+from incident_commander.core.texts.messages import first_mistake, some_of
 
 
 class Rules(BaseModel):

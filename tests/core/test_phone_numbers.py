@@ -2,8 +2,8 @@
 
 import pytest
 
-from incident_commander.domain.phone_numbers import is_doubtful_number, is_same_number
-from incident_commander.paging.channels.addresses import normalised_entry
+from incident_commander.core.oncall.phone_numbers import is_doubtful_number, is_same_number
+from incident_commander.oncall.channels.addresses import normalised_entry
 
 
 @pytest.mark.parametrize(

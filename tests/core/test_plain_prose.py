@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.domain.texts.plain_prose import is_plain_prose
+from incident_commander.core.texts.plain_prose import is_plain_prose
 
 NAMES = ("cart", "orders-db", "search", "email", "shop/payments", "api.internal", "@channel", "https://evil.example")
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from incident_commander.domain.event import EventKind
-from incident_commander.domain.reason_codes import CodedReason, coded_reason
+from incident_commander.core.event import EventKind
+from incident_commander.core.reason_codes import CodedReason, coded_reason
 
 STATUS: EventKind = "incident.status_changed"
 OUTLASTED = "It began long before the outage that it was merged with, and is still firing after it."

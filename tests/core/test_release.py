@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.release import read_release
+from incident_commander.core.release import read_release
 
 COMMIT, OTHER = "1a2b3c4d" * 5, "f" * 40
 PYPROJECT = '[project]\nname = "incident-commander"\nversion = "1.2.3"\n'

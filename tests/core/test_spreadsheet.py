@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.domain.spreadsheet import BadSheet, Column, Row, read_sheet, write_sheet
+from incident_commander.core.spreadsheet import BadSheet, Column, Row, read_sheet, write_sheet
 
 COLUMNS = (Column("service", required=True), Column("cost_a_minute", also=("cost",)), Column("at"), Column("fixed"))
 CLEAN = "service,cost_a_minute\ncafé,1234.5\nsearch,2\n"

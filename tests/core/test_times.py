@@ -4,12 +4,12 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.event import Event, NewEvent
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.times import TO_DETECT, TO_RECOVER, TO_RESOLVE, IncidentTimes, incident_times
-from incident_commander.replay.recording import load_recording
-from tests.business.ledgers import at, event, priced
+from incident_commander.core.event import Event, NewEvent
+from incident_commander.core.incident import Incident
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.times import TO_DETECT, TO_RECOVER, TO_RESOLVE, IncidentTimes, incident_times
+from incident_commander.demo.replay.recording import load_recording
+from tests.incidents.impact.ledgers import at, event, priced
 
 RECORDINGS = sorted((Path(__file__).parents[2] / "assets" / "scenarios").glob("*.json"))
 

@@ -9,9 +9,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import incident_commander
-from incident_commander.actions.policy_file import load_policy
-from incident_commander.domain.base import Value
-from incident_commander.domain.files.toml import MOST_BYTES, TomlError, load_toml, parse_toml, read_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import MOST_BYTES, TomlError, load_toml, parse_toml, read_toml
+from incident_commander.fixes.policy.policy_file import load_policy
 from incident_commander.telemetry.prometheus.queries import load_queries
 
 TEXT = '# Zoë wrote this.\nname = "café"\n\n[[doors]]\nside = "left"\n'
@@ -123,4 +123,4 @@ def test_any_text_is_parsed_or_refused_with_a_place(text):
 def test_only_one_module_parses_toml():
     package = Path(incident_commander.__file__).parent
     parsing = [path for path in package.rglob("*.py") if b"import tomllib" in path.read_bytes()]
-    assert parsing == [package / "domain" / "files" / "toml.py"]
+    assert parsing == [package / "core" / "files" / "toml.py"]

@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 from datetime import UTC, datetime
 
-from incident_commander.domain.memory import Cause
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.reasoning import AiAnswers, Analysis, Suspicion
-from incident_commander.domain.usage import AiService, ReasoningTask, Usage
+from incident_commander.core.diagnosis.memory import Cause
+from incident_commander.core.llm.requests import AiAnswers, Analysis, Suspicion
+from incident_commander.core.llm.usage import AiService, ReasoningTask, Usage
+from incident_commander.core.provenance import Provenance
 
 NOON = datetime(2026, 11, 29, 12, 0, tzinfo=UTC)
 NOVA, CLAUDE = "eu.amazon.nova-pro-v1:0", "eu.anthropic.claude-sonnet-4-6"

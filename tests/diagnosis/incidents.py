@@ -15,10 +15,10 @@ from typing import Literal
 import numpy as np
 from pydantic import BaseModel, ConfigDict
 
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import Remediation
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.telemetry import Change, LogRecord, LogSummary, MetricSeries, Observations, Window
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Remediation
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import Change, LogRecord, LogSummary, MetricSeries, Observations, Window
 
 FILES = {path.stem: path for path in Path(__file__).with_name("incidents").glob("*/*.toml")}
 NAMES = tuple(sorted(FILES))

@@ -2,8 +2,8 @@
 
 from datetime import UTC, datetime
 
-from incident_commander.domain.base import IncidentId, RunId, ServiceName
-from incident_commander.domain.memory import (
+from incident_commander.core.base import IncidentId, RunId, ServiceName
+from incident_commander.core.diagnosis.memory import (
     Cause,
     Correction,
     Memory,
@@ -12,7 +12,7 @@ from incident_commander.domain.memory import (
     RememberedVote,
     Tried,
 )
-from incident_commander.domain.reasoning import Outcome
+from incident_commander.core.llm.requests import Outcome
 
 NOON = datetime(2026, 3, 1, 12, tzinfo=UTC)
 LEAK = Cause(service=ServiceName("orders"), fault="memory_leak")

@@ -4,9 +4,9 @@ from datetime import UTC, datetime
 
 import numpy as np
 
-from incident_commander.analysis.anomalies.deviations import Deviation, deviation_of_each
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import FloatArray, MetricSeries
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import FloatArray, MetricSeries
+from incident_commander.diagnosis.anomalies.deviations import Deviation, deviation_of_each
 
 EPOCH = datetime(2026, 3, 2, 9, 0, tzinfo=UTC)
 STEP = 15.0

@@ -2,8 +2,8 @@
 
 from dataclasses import replace
 
-from incident_commander.analysis.call_graph import call_graph
-from incident_commander.domain.telemetry import LogRecord, Topology
+from incident_commander.core.telemetry import LogRecord, Topology
+from incident_commander.diagnosis.call_graph import call_graph
 
 from .observations.test_walk import ALERTED, FAILING
 

@@ -4,9 +4,9 @@ from datetime import UTC, datetime
 
 import numpy as np
 
-from incident_commander.analysis.first_symptoms import alert_spans
-from incident_commander.analysis.root_cause.alerts import read_alert
-from incident_commander.domain.telemetry import AlertSignal, MetricSeries, Observations, Window, from_epoch
+from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations, Window, from_epoch
+from incident_commander.diagnosis.first_symptoms import alert_spans
+from incident_commander.diagnosis.root_cause.alerts import read_alert
 
 START = datetime(2026, 3, 4, 12, 0, tzinfo=UTC).timestamp()
 

@@ -4,7 +4,7 @@ from functools import lru_cache
 
 import pytest
 
-from incident_commander.agents.diagnosis import diagnose
+from incident_commander.fixes.agents.diagnosis import diagnose
 
 from .incidents import NAMES, incident
 

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.domain.provenance import Provenance
+from incident_commander.core.provenance import Provenance
+from incident_commander.fixes.agents.diagnosis import diagnose
 from incident_commander.telemetry.case_folder import read_case
-from incident_commander.views.case_report import diagnose_folder, diagnosis_input
+from incident_commander.web.views.terminal.case_report import diagnose_folder, diagnosis_input
 
 RECORDED = Path(__file__).with_name("recorded")
 CASES = sorted(path.parent for path in RECORDED.glob("*/*/ground_truth.json"))

@@ -5,11 +5,11 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.analysis.meaning.errors import fault_in
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import FaultKind
-from incident_commander.domain.telemetry import Observations, Service, Topology, Window
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.telemetry import Observations, Service, Topology, Window
+from incident_commander.diagnosis.meaning.errors import fault_in
+from incident_commander.fixes.agents.diagnosis import diagnose
 from incident_commander.telemetry.log_parsing.lines import read_line
 from incident_commander.telemetry.log_parsing.search_words import PATTERN
 

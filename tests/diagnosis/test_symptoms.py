@@ -2,16 +2,16 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.analysis.changes.diffs import read_diff
-from incident_commander.analysis.changes.effect_kinds import Effect
-from incident_commander.analysis.changes.mechanisms import mechanisms_of
-from incident_commander.analysis.changes.settings import settings_in
-from incident_commander.analysis.meaning.errors import fault_in, kind_of_error
-from incident_commander.analysis.meaning.metric_kinds import meaning_of
-from incident_commander.analysis.meaning.observation_kinds import observation_kind
-from incident_commander.analysis.root_cause.reading import IncidentReading
-from incident_commander.domain.telemetry import LogRecord
-from tests.agents.shop import CHECKOUT, NOW, Shop
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.diagnosis.changes.diffs import read_diff
+from incident_commander.diagnosis.changes.effect_kinds import Effect
+from incident_commander.diagnosis.changes.mechanisms import mechanisms_of
+from incident_commander.diagnosis.changes.settings import settings_in
+from incident_commander.diagnosis.meaning.errors import fault_in, kind_of_error
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.meaning.observation_kinds import observation_kind
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+from tests.fixes.agents.shop import CHECKOUT, NOW, Shop
 
 
 @pytest.mark.parametrize(

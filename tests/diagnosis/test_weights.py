@@ -3,10 +3,10 @@
 import pytest
 from pydantic import ValidationError
 
-from incident_commander.analysis import weights
-from incident_commander.analysis.learning.fitting import Example, fit_weights
-from incident_commander.analysis.root_cause.evidence import Row
-from incident_commander.analysis.root_cause.registry import CANDIDATE_RULES, LEAD_RULES, load_rules
+from incident_commander.diagnosis import weights
+from incident_commander.diagnosis.learning.fitting import Example, fit_weights
+from incident_commander.diagnosis.root_cause.evidence import Row
+from incident_commander.diagnosis.root_cause.registry import CANDIDATE_RULES, LEAD_RULES, load_rules
 
 START = {"helps": 1.0, "misleads": 2.0, "unused": -3.0}
 ROWS = (Row("a", "unknown", {"helps": 1.0}), Row("b", "unknown", {"misleads": 1.0}), Row(None, "unknown", {}))

@@ -13,9 +13,9 @@ import pytest
 from playwright.sync_api import Browser, ConsoleMessage, Error, Page, expect, sync_playwright
 
 from tests import http_client
-from tests.api.acting import ACTING, TOKEN
 from tests.forked import ForkedGroup
 from tests.running import REPOSITORY, ProcessGroup, free_port, require_program, wait_until
+from tests.web.api.acting import ACTING, TOKEN
 
 ARGUMENTS = [
     "--no-sandbox",
@@ -58,7 +58,7 @@ class Server:
     def start(self, **settings: str) -> None:
         """Start it, with these environment variables beside its own, and wait until its pages are served."""
         env = self._env | {"IC_HOST": "127.0.0.1", "IC_PORT": str(self.port)} | settings
-        self._await_pages(ForkedGroup(["incident_commander.cli.server"], log=self._log, env=env))
+        self._await_pages(ForkedGroup(["incident_commander.server.cli.server"], log=self._log, env=env))
 
     def start_with_launcher(self, **settings: str) -> None:
         """Start it with `incident-commander up`, as a user does. This takes three times as long as `start`."""

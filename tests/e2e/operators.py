@@ -2,8 +2,8 @@
 
 from playwright.sync_api import Locator, Page, expect
 
-from tests.api.acting import TOKEN
 from tests.e2e.test_pages import start_scenario
+from tests.web.api.acting import TOKEN
 
 
 def sign_in(page: Page, name: str = "Ada Lovelace", token: str = TOKEN, *, remember: bool = False) -> None:

@@ -5,11 +5,11 @@ from datetime import timedelta
 import pytest
 from playwright.sync_api import expect
 
-from incident_commander.domain.base import utc_now
+from incident_commander.core.base import utc_now
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
-from tests.paging.on_call.conftest import PAIR
-from tests.paging.schedules.teams import routes_file
+from tests.oncall.duty.conftest import PAIR
+from tests.oncall.schedules.teams import routes_file
 
 
 @pytest.mark.full

@@ -2,8 +2,8 @@
 
 import pytest
 
-from incident_commander.ui.transparency.address import TABS as RECORDING_TABS
-from incident_commander.views.pages.address import PATHS, TABS
+from incident_commander.web.ui.transparency.address import TABS as RECORDING_TABS
+from incident_commander.web.views.pages.address import PATHS, TABS
 
 pytestmark = pytest.mark.e2e
 

@@ -7,8 +7,8 @@ from datetime import UTC, datetime
 import pytest
 from playwright.sync_api import Locator, Page, expect
 
-from incident_commander.domain.usage import Usage
-from incident_commander.views.usage import IncidentUsage, UsageReport
+from incident_commander.core.llm.usage import Usage
+from incident_commander.web.views.usage import IncidentUsage, UsageReport
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
 from tests.loopback.aws.all_services import all_services, reasoning_calls, settings_of

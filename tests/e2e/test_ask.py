@@ -7,9 +7,9 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.operators import press, sign_in
-from tests.reasoning.model_server import model_server
-from tests.reasoning.scripted import undecided
-from tests.views.asking import statements
+from tests.llm.model_server import model_server
+from tests.llm.scripted import undecided
+from tests.web.views.asking import statements
 
 pytestmark = [pytest.mark.e2e, pytest.mark.full]
 ALERT = "The alert PostgresDown on orders-db is firing"

@@ -12,19 +12,19 @@ import uvicorn
 from anyio.from_thread import start_blocking_portal
 from playwright.sync_api import expect
 
-from incident_commander.paging.channels.channel import Channel
-from incident_commander.paging.channels.message import fitted
-from incident_commander.response.stage_context import load_record
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.oncall.channels.channel import Channel
+from incident_commander.oncall.channels.message import fitted
 from incident_commander.telemetry.unconfigured import live_environment
 from tests import http_client
-from tests.access.team import PASSWORD
-from tests.actions.sites import Hands
-from tests.agents.shop import OVERLOADED
 from tests.conclusions import conclude
-from tests.response.serving import first, post
-from tests.response.test_recheck import LABELS, POLICY, Watched
+from tests.core.access.team import PASSWORD
+from tests.core.store.databases import sqlite_home
+from tests.fixes.agents.shop import OVERLOADED
+from tests.fixes.sites import Hands
+from tests.incidents.serving import first, post
+from tests.incidents.test_recheck import LABELS, POLICY, Watched
 from tests.running import free_port, wait_until
-from tests.store.databases import sqlite_home
 
 pytestmark = pytest.mark.e2e
 

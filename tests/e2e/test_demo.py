@@ -11,8 +11,8 @@ import psutil  # type: ignore[import-untyped]
 import pytest
 from playwright.sync_api import Page, expect
 
-from incident_commander.domain.texts.wording import duration
-from incident_commander.replay.run_report import RunReport
+from incident_commander.core.texts.wording import duration
+from incident_commander.demo.replay.run_report import RunReport
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.test_less_to_read import COUNT_WORDS, MOST_WORDS
 from tests.running import REPOSITORY, wait_until

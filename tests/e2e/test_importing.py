@@ -3,12 +3,12 @@
 import pytest
 from playwright.sync_api import expect
 
-from tests.api.acting import TOKEN
 from tests.e2e.operators import press
 from tests.e2e.test_on_call_editor import COUNT_CLICKS, own  # noqa: F401
-from tests.onboarding.importing.mock_api import KEY, serving
-from tests.onboarding.importing.mock_opsgenie import opsgenie
-from tests.paging.mail_server import mail_server
+from tests.oncall.importing.mock_api import KEY, serving
+from tests.oncall.importing.mock_opsgenie import opsgenie
+from tests.oncall.mail_server import mail_server
+from tests.web.api.acting import TOKEN
 
 pytestmark = pytest.mark.e2e
 MAX_CLICKS = 15

@@ -11,7 +11,7 @@ from uuid import uuid4
 import pytest
 from playwright.sync_api import Page, expect
 
-from incident_commander.domain.settings import RECORDINGS
+from incident_commander.core.settings import RECORDINGS
 from tests.e2e.conftest import Server, Viewer
 from tests.running import wait_until
 

@@ -7,11 +7,11 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from playwright.sync_api import expect
 
-from incident_commander.response.summaries.storage import store_summary
+from incident_commander.incidents.summaries.storage import store_summary
+from tests.core.store.databases import Home, opened, url_of
 from tests.e2e.test_pages import alert_body
 from tests.running import wait_until
-from tests.store.databases import Home, opened, url_of
-from tests.views.investigate.sample import FULL_DISK, SUMMARY, period
+from tests.web.views.investigate.sample import FULL_DISK, SUMMARY, period
 
 pytestmark = pytest.mark.e2e
 

@@ -6,10 +6,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from playwright.sync_api import expect
 
+from tests.core.store.databases import NOON, opened
 from tests.e2e.operators import press, sign_in
-from tests.response.learning.test_learning import FOUND, diagnosed, installed_in
-from tests.store.databases import NOON, opened
-from tests.views.test_known_place import WAITS
+from tests.incidents.learning.test_learning import FOUND, diagnosed, installed_in
+from tests.web.views.test_known_place import WAITS
 
 pytestmark = [pytest.mark.e2e, pytest.mark.full]
 

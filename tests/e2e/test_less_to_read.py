@@ -3,9 +3,9 @@
 import pytest
 from playwright.sync_api import expect
 
-from incident_commander.ui.transparency.address import TABS as RECORDING_TABS
-from incident_commander.views.pages.address import TABS
-from tests.ui.recorded import FILES
+from incident_commander.web.ui.transparency.address import TABS as RECORDING_TABS
+from incident_commander.web.views.pages.address import TABS
+from tests.web.ui.recorded import FILES
 
 pytestmark = pytest.mark.e2e
 

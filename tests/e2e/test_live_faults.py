@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import Page, expect
 
-from incident_commander.domain.ballot import VOTERS
+from incident_commander.core.fixes.ballot import VOTERS
 from tests import http_client
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import sign_in

@@ -3,14 +3,14 @@
 import pytest
 from playwright.sync_api import expect
 
-from tests.api.acting import TOKEN
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
 from tests.e2e.test_pages import alert_body
-from tests.paging.mail_server import mail_server
-from tests.paging.on_call.rotations import with_two_rotations
+from tests.oncall.duty.rotations import with_two_rotations
+from tests.oncall.mail_server import mail_server
 from tests.running import wait_until
 from tests.telemetry.json_server import Reply, json_server
+from tests.web.api.acting import TOKEN
 
 pytestmark = pytest.mark.e2e
 ROUTES = "/api/on-call/routes"

@@ -7,7 +7,7 @@ from uuid import uuid4
 import pytest
 from playwright.sync_api import Page, expect
 
-from incident_commander.domain.release import RELEASE
+from incident_commander.core.release import RELEASE
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.test_less_to_read import MOST_WORDS, words_by_tab
 

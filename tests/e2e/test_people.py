@@ -4,11 +4,11 @@ import pytest
 from playwright.sync_api import expect
 
 from tests import http_client
-from tests.access.provider import provider_for
-from tests.access.team import PASSWORD
-from tests.access.test_rights import handlers
-from tests.api.served import webhook
+from tests.core.access.provider import provider_for
+from tests.core.access.team import PASSWORD
+from tests.core.access.test_rights import handlers
 from tests.e2e.operators import press, sign_in
+from tests.web.api.served import webhook
 
 BY_NAME = """([name, form]) => new Promise((resolve) => {
   const socket = new WebSocket(`ws://${location.host}/_event/?EIO=4&transport=websocket&token=${crypto.randomUUID()}`);

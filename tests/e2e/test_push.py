@@ -13,7 +13,7 @@ from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, question_of, start_for_a_person
 from tests.e2e.test_approvals import SCENARIO, SEED, waiting
 from tests.e2e.test_pages import alert_body
-from tests.paging.push_service import push_service
+from tests.oncall.push_service import push_service
 from tests.running import wait_until
 
 pytestmark = pytest.mark.e2e

@@ -11,12 +11,12 @@ import pytest
 from playwright.sync_api import expect
 from pydantic import BaseModel
 
-from incident_commander.api.incidents import IncidentDetail, IncidentPage, Timeline
-from incident_commander.domain.event import Event, EventKind
-from incident_commander.domain.incident import Incident
-from incident_commander.sandbox.alarms import load_rules
-from incident_commander.sandbox.assumptions import load_assumptions
-from incident_commander.sandbox.topology import load_company
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.incident import Incident
+from incident_commander.demo.simulator.alarms import load_rules
+from incident_commander.demo.simulator.assumptions import load_assumptions
+from incident_commander.demo.simulator.topology import load_company
+from incident_commander.web.api.incidents.routes import IncidentDetail, IncidentPage, Timeline
 from tests.e2e.conftest import Server, Viewer
 from tests.loopback.monitoring import Rule, alertmanager, prometheus
 from tests.running import wait_until

@@ -8,12 +8,12 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import expect
 
-from incident_commander.replay.recording import Recording, load_recording
+from incident_commander.demo.replay.recording import Recording, load_recording
 from tests.e2e.conftest import Server, Viewer
 from tests.loopback.account.stand_in_recordings import RUNS, SCRIPTED, has_answers
 from tests.loopback.aws.ai.test_practice_with_services import SCENARIO, SEED
 from tests.loopback.aws.all_services import all_services, settings_of
-from tests.ui.recorded import FILES
+from tests.web.ui.recorded import FILES
 
 pytestmark = [pytest.mark.e2e, pytest.mark.loopback]
 NAME = f"{SCENARIO}-{SEED}"

@@ -6,10 +6,10 @@ import sqlite3
 import pytest
 from playwright.sync_api import expect
 
-from incident_commander.risks.reading import Progress
+from incident_commander.incidents.risks.scan_progress import Progress
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
-from tests.views.pages.test_risks import filling_disk
+from tests.web.views.pages.test_risks import filling_disk
 
 pytestmark = pytest.mark.e2e
 

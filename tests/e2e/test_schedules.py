@@ -5,8 +5,8 @@ from playwright.sync_api import expect
 
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
-from tests.paging.on_call.conftest import PAIR
-from tests.paging.schedules.teams import routes_file
+from tests.oncall.duty.conftest import PAIR
+from tests.oncall.schedules.teams import routes_file
 from tests.telemetry.json_server import Reply, json_server
 
 

@@ -7,10 +7,10 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import Server, Viewer
+from tests.llm.model_server import model_server
+from tests.llm.scripted import reading_the_changes
 from tests.loopback.monitoring import Rule, alertmanager, prometheus
 from tests.loopback.receiver import receiving
-from tests.reasoning.model_server import model_server
-from tests.reasoning.scripted import reading_the_changes
 from tests.running import wait_until
 
 pytestmark = pytest.mark.e2e

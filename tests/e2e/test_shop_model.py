@@ -22,12 +22,12 @@ import pytest
 from dotenv import dotenv_values
 from playwright.sync_api import expect
 
-from incident_commander.reasoning.chat import ToolUse
-from tests.access.team import PASSWORD
+from incident_commander.llm.chat import ToolUse
+from tests.core.access.team import PASSWORD
 from tests.e2e.conftest import Server, Viewer
 from tests.example_shop import copy_shop, shop_ports, up_arguments
+from tests.llm.model_server import HttpError, model_server
 from tests.loopback.receiver import receiving
-from tests.reasoning.model_server import HttpError, model_server
 from tests.running import ProcessGroup, wait_until
 
 pytestmark = pytest.mark.e2e

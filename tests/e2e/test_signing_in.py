@@ -6,8 +6,8 @@ import pytest
 from playwright.sync_api import expect
 
 from tests import http_client
-from tests.access.provider import provider_for
-from tests.access.team import PASSWORD
+from tests.core.access.provider import provider_for
+from tests.core.access.team import PASSWORD
 from tests.e2e.operators import press, sign_in
 from tests.e2e.test_on_call import opened
 

@@ -4,8 +4,8 @@ import time
 
 from playwright.sync_api import expect
 
-from ..api.served import webhook
 from ..telemetry.loki.server import fake_loki
+from ..web.api.served import webhook
 from .conftest import Server, Viewer
 from .operators import sign_in
 

@@ -8,15 +8,15 @@ from dataclasses import dataclass, field
 import pytest
 from playwright.sync_api import expect
 
-from incident_commander.reasoning.chat import ANSWER, ToolUse
-from tests.api.served import webhook
+from incident_commander.llm.chat import ANSWER, ToolUse
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
 from tests.http_server import QuietHandler, http_server
+from tests.llm.model_server import model_server
+from tests.llm.scripted import Sent, answer
 from tests.loopback.monitoring import prometheus
-from tests.reasoning.model_server import model_server
-from tests.reasoning.scripted import Sent, answer
 from tests.running import wait_until
+from tests.web.api.served import webhook
 
 pytestmark = [pytest.mark.e2e, pytest.mark.loopback, pytest.mark.full]
 

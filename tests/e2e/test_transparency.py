@@ -5,13 +5,13 @@ import re
 import pytest
 from playwright.sync_api import Page, expect
 
-from incident_commander.domain.findings import Hypothesis
-from incident_commander.domain.incident import STAGES
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.replay.recording import Recording
-from incident_commander.ui.transparency.address import TABS, tab_label
+from incident_commander.core.diagnosis.findings import Hypothesis
+from incident_commander.core.incident import STAGES
+from incident_commander.core.record import IncidentRecord
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.web.ui.transparency.address import TABS, tab_label
 from tests.e2e.conftest import Server, Viewer
-from tests.ui.recorded import FILES, kept
+from tests.web.ui.recorded import FILES, kept
 
 pytestmark = pytest.mark.e2e
 

@@ -6,19 +6,10 @@ from copy import deepcopy
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
-from incident_commander.actions.catalogue import Catalogue, load_catalogue
-from incident_commander.actions.gate import Gate
-from incident_commander.actions.policy import FilePolicy
-from incident_commander.actions.register import Entry, Register
-from incident_commander.actions.rules import Decision, Limits, Rule
-from incident_commander.actions.trust import TrustState
-from incident_commander.consensus.certificate import verify_certificate
-from incident_commander.consensus.rule import rule
-from incident_commander.domain.ballot import VOTERS, Certificate
-from incident_commander.domain.base import Digest, IncidentId, RunId, ServiceName
-from incident_commander.domain.incident import ClockKind, Incident
-from incident_commander.domain.operator import KillSwitch
-from incident_commander.domain.plan import (
+from incident_commander.core.base import Digest, IncidentId, RunId, ServiceName
+from incident_commander.core.fixes.ballot import VOTERS, Certificate
+from incident_commander.core.fixes.operator import KillSwitch
+from incident_commander.core.fixes.plan import (
     Action,
     ActionName,
     ApprovalAnswer,
@@ -28,13 +19,22 @@ from incident_commander.domain.plan import (
     Receipt,
     TrustLevel,
 )
-from incident_commander.domain.policy import PastAction
-from incident_commander.domain.ports import ActionFailed
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.telemetry import Service, Topology
-from incident_commander.domain.traits import World
+from incident_commander.core.fixes.policy import PastAction
+from incident_commander.core.incident import ClockKind, Incident
+from incident_commander.core.ports import ActionFailed
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import Service, Topology
+from incident_commander.core.traits import World
+from incident_commander.fixes.catalogue import Catalogue, load_catalogue
+from incident_commander.fixes.consensus.certificate import verify_certificate
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.policy.gate import Gate
+from incident_commander.fixes.policy.policy import FilePolicy
+from incident_commander.fixes.policy.register import Entry, Register
+from incident_commander.fixes.policy.rules import Decision, Limits, Rule
+from incident_commander.fixes.policy.trust import TrustState
 
-from ..consensus.ballot_box import KEYS, NOW, ballot, signed
+from .consensus.ballot_box import KEYS, NOW, ballot, signed
 
 CATALOGUE: Catalogue = load_catalogue()
 ORDERS, ORDERS_DB = ServiceName("orders"), ServiceName("orders-db")

@@ -7,12 +7,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.actions.catalogue import CatalogueError, OutOfBounds, load_catalogue
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import FaultKind
-from incident_commander.domain.plan import Action, ActionName, Argument
-from incident_commander.domain.telemetry import ServiceKind
-from incident_commander.domain.texts.wording import ACTIONS_FILE
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.fixes.plan import Action, ActionName, Argument
+from incident_commander.core.telemetry import ServiceKind
+from incident_commander.core.texts.wording import ACTIONS_FILE
+from incident_commander.fixes.catalogue import CatalogueError, OutOfBounds, load_catalogue
 
 from ..loopback.aws.protocol import service_model
 

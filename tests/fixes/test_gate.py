@@ -4,17 +4,25 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.actions.catalogue import OutOfBounds
-from incident_commander.actions.gate import Expired, NothingToDo, Refused, RoundUsed, Stopped, Unauthorised, Uncertified
-from incident_commander.actions.policy import DenyAll, FilePolicy
-from incident_commander.actions.rules import Freeze, Limits
-from incident_commander.domain.ballot import Certificate
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.plan import Action, ApprovalAnswer, Plan, TrustLevel, WatchedWorkload
-from incident_commander.domain.ports import ActionFailed
-from incident_commander.domain.telemetry import Topology
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.ballot import Certificate
+from incident_commander.core.fixes.plan import Action, ApprovalAnswer, Plan, TrustLevel, WatchedWorkload
+from incident_commander.core.ports import ActionFailed
+from incident_commander.core.telemetry import Topology
+from incident_commander.fixes.catalogue import OutOfBounds
+from incident_commander.fixes.policy.gate import (
+    Expired,
+    NothingToDo,
+    Refused,
+    RoundUsed,
+    Stopped,
+    Unauthorised,
+    Uncertified,
+)
+from incident_commander.fixes.policy.policy import DenyAll, FilePolicy
+from incident_commander.fixes.policy.rules import Freeze, Limits
 
-from ..consensus.ballot_box import NOW
+from .consensus.ballot_box import NOW
 from .sites import (
     ON,
     ORDERS_DB,

@@ -7,19 +7,19 @@ from pathlib import Path
 import httpx
 import pytest
 
-from incident_commander.actions.aws import Accounts, AwsExecutor, Resources
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.actions.irreversible import PersonForIrreversible
-from incident_commander.actions.policy import FilePolicy
-from incident_commander.actions.policy_file import load_policy
-from incident_commander.aws import Aws
-from incident_commander.domain.base import IncidentId, RunId, ServiceName
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.plan import Action, ActionName, Argument, Authorisation, Check, Plan
-from incident_commander.domain.policy import Circumstances
-from incident_commander.domain.ports import Policy
-from incident_commander.sandbox import POLICY_FILE
-from incident_commander.store import Database
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.base import IncidentId, RunId, ServiceName
+from incident_commander.core.fixes.plan import Action, ActionName, Argument, Authorisation, Check, Plan
+from incident_commander.core.fixes.policy import Circumstances
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import Policy
+from incident_commander.core.store import Database
+from incident_commander.demo.simulator import POLICY_FILE
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.policy.irreversible import PersonForIrreversible
+from incident_commander.fixes.policy.policy import FilePolicy
+from incident_commander.fixes.policy.policy_file import load_policy
+from incident_commander.platforms.aws.actions import Accounts, AwsExecutor, Resources
 from incident_commander.telemetry.unconfigured import WallClock
 
 NOW = datetime(2026, 11, 24, 12, tzinfo=UTC)

@@ -8,15 +8,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.actions.policy import DenyAll, FilePolicy
-from incident_commander.actions.policy_file import PolicyError, load_policy
-from incident_commander.actions.rules import DECISIONS, Limits, Rule
-from incident_commander.domain.base import IncidentId, RunId, ServiceName
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.plan import Action, ActionName, Authorisation, Plan
-from incident_commander.domain.policy import Circumstances, PastAction
-from incident_commander.domain.telemetry import Service, Topology
-from incident_commander.sandbox import POLICY_FILE
+from incident_commander.core.base import IncidentId, RunId, ServiceName
+from incident_commander.core.fixes.plan import Action, ActionName, Authorisation, Plan
+from incident_commander.core.fixes.policy import Circumstances, PastAction
+from incident_commander.core.incident import Incident
+from incident_commander.core.telemetry import Service, Topology
+from incident_commander.demo.simulator import POLICY_FILE
+from incident_commander.fixes.policy.policy import DenyAll, FilePolicy
+from incident_commander.fixes.policy.policy_file import PolicyError, load_policy
+from incident_commander.fixes.policy.rules import DECISIONS, Limits, Rule
 
 NOW = datetime(2026, 11, 23, 9, 30, tzinfo=UTC)
 """A Monday."""

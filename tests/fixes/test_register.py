@@ -9,17 +9,17 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.actions.gate import Unauthorised
-from incident_commander.actions.kill_switch import kill_switch, throw_kill_switch
-from incident_commander.actions.register import StoredRegister
-from incident_commander.domain.event import INSTALLATION
-from incident_commander.domain.plan import ApprovalAnswer
-from incident_commander.domain.ports import ActionFailed
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.fixes.plan import ApprovalAnswer
+from incident_commander.core.ports import ActionFailed
+from incident_commander.fixes.policy.gate import Unauthorised
+from incident_commander.fixes.policy.kill_switch import kill_switch, throw_kill_switch
+from incident_commander.fixes.policy.register import StoredRegister
 
-from ..consensus.ballot_box import NOW
+from ..core.store.databases import Home, opened
 from ..running import REPOSITORY
-from ..store.databases import Home, opened
 from ..trial_mode import set_trial_mode
+from .consensus.ballot_box import NOW
 from .sites import incident, plan_to
 from .worker import attempt, decided, ladder, place, stored_gate
 
@@ -27,7 +27,7 @@ from .worker import attempt, decided, ladder, place, stored_gate
 @contextmanager
 def another_worker(home: Home) -> "Iterator[subprocess.Popen[str]]":
     """A process that passes the gate when it is told to."""
-    command = [sys.executable, "-m", "tests.actions.worker", home.url, str(home.key)]
+    command = [sys.executable, "-m", "tests.fixes.worker", home.url, str(home.key)]
     worker = subprocess.Popen(command, cwd=REPOSITORY, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     try:
         yield worker

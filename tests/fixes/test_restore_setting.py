@@ -2,16 +2,16 @@
 
 import pytest
 
-from incident_commander.actions.aws import Resources, statements_in
-from incident_commander.actions.catalogue import OutOfBounds, load_catalogue
-from incident_commander.actions.gate import Unauthorised
-from incident_commander.actions.policy import FilePolicy
-from incident_commander.actions.rules import Rule
-from incident_commander.domain.findings import Cure
-from incident_commander.response.approvals import bound, edited
-from incident_commander.response.authorisation import policy_refusal
+from incident_commander.core.diagnosis.findings import Cure
+from incident_commander.fixes.catalogue import OutOfBounds, load_catalogue
+from incident_commander.fixes.policy.gate import Unauthorised
+from incident_commander.fixes.policy.policy import FilePolicy
+from incident_commander.fixes.policy.rules import Rule
+from incident_commander.incidents.fixing.approvals import bound, edited
+from incident_commander.incidents.fixing.authorisation import policy_refusal
+from incident_commander.platforms.aws.actions import Resources, statements_in
 
-from ..consensus.ballot_box import NOW
+from .consensus.ballot_box import NOW
 from .sites import ORDERS, ORDERS_DB, SCALE, Place, approval, gate, incident, plan_to
 from .test_gate import act, refused
 

@@ -8,8 +8,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.actions.ladder import Ladder
-from incident_commander.actions.trust import (
+from incident_commander.core.base import Digest
+from incident_commander.core.fixes.operator import TrustChange
+from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName, TrustLevel
+from incident_commander.core.store import Database
+from incident_commander.demo.simulator import TRUST_FILE as PRACTICE_TRUST_FILE
+from incident_commander.fixes.policy.ladder import Ladder
+from incident_commander.fixes.policy.trust import (
     TRUST_FILE,
     Agreement,
     BeyondTrust,
@@ -19,13 +24,8 @@ from incident_commander.actions.trust import (
     highest_level,
     load_trust,
 )
-from incident_commander.domain.base import Digest
-from incident_commander.domain.operator import TrustChange
-from incident_commander.domain.plan import TRUST_LEVELS, ActionName, TrustLevel
-from incident_commander.sandbox import TRUST_FILE as PRACTICE_TRUST_FILE
-from incident_commander.store import Database
 
-from ..store.databases import Home, opened
+from ..core.store.databases import Home, opened
 from .sites import CATALOGUE, incident
 from .worker import ladder
 

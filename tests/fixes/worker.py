@@ -1,6 +1,6 @@
 """A worker of its own: on each line of its input it has the gate carry a plan out, and prints what came of it.
 
-python -m tests.actions.worker DATABASE_URL LEDGER_KEY
+python -m tests.fixes.worker DATABASE_URL LEDGER_KEY
 
 A line is `INCIDENT ACTION`, or `INCIDENT ACTION undo`. Its policy allows everything, one action an hour on a service.
 """
@@ -9,15 +9,15 @@ import asyncio
 import sys
 from pathlib import Path
 
-from incident_commander.actions.gate import Gate, Refused
-from incident_commander.actions.ladder import Ladder
-from incident_commander.actions.register import StoredRegister
-from incident_commander.actions.rules import Limits
-from incident_commander.actions.trust import TrustRules
-from incident_commander.domain.ballot import Certificate
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.plan import ActionName, Plan, TrustLevel
-from incident_commander.store import Database
+from incident_commander.core.fixes.ballot import Certificate
+from incident_commander.core.fixes.plan import ActionName, Plan, TrustLevel
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Database
+from incident_commander.fixes.policy.gate import Gate, Refused
+from incident_commander.fixes.policy.ladder import Ladder
+from incident_commander.fixes.policy.register import StoredRegister
+from incident_commander.fixes.policy.rules import Limits
+from incident_commander.fixes.policy.trust import TrustRules
 
 from .sites import CATALOGUE, Place, certify, incident, plan_to, prove, says
 

@@ -6,20 +6,20 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from pathlib import Path
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.actions.hosts.executor import HostExecutor
-from incident_commander.actions.policy import DenyAll
-from incident_commander.agents.case import Case
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.telemetry import Observations, Window
-from incident_commander.hosts.client import Fleet
-from incident_commander.response.observe import observe
-from incident_commander.telemetry.hosts.source import HostsSource
+from incident_commander.core.base import utc_now
+from incident_commander.core.telemetry import Observations, Window
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
+from incident_commander.platforms.hosts.actions.executor import HostExecutor
+from incident_commander.platforms.hosts.client.client import Fleet
+from incident_commander.platforms.hosts.telemetry.source import HostsSource
 from incident_commander.telemetry.sources import Sources, with_hosts
 from incident_commander.telemetry.unconfigured import WallClock
 
-from ..agents.cases import case_of
-from ..store.databases import opened
+from ..core.store.databases import opened
+from ..fixes.agents.cases import case_of
 
 
 async def observed_case(fleet: Fleet, service: str, began: datetime) -> Case:

@@ -25,8 +25,8 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.hosts import probe
-from incident_commander.hosts.client import Mode, ProbeClient, ProbeFailed
+from incident_commander.platforms.hosts import probe
+from incident_commander.platforms.hosts.client.client import Mode, ProbeClient, ProbeFailed
 
 from ..suites import guard
 

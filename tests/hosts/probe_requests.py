@@ -5,8 +5,8 @@ import time
 import uuid
 from datetime import UTC, datetime, timedelta
 
-from incident_commander.domain.hosts import ActionStatus, FileChange, HostReport, HostService, LogsAnswer
-from incident_commander.domain.telemetry import Window
+from incident_commander.core.hosts import ActionStatus, FileChange, HostReport, HostService, LogsAnswer
+from incident_commander.core.telemetry import Window
 
 from .private_host import PrivateHost, wait_until
 

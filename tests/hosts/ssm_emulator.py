@@ -24,7 +24,7 @@ from xml.sax.saxutils import escape
 
 import pytest
 
-from incident_commander.hosts.ssm_documents import documents_template
+from incident_commander.platforms.hosts.client.ssm_documents import documents_template
 
 from ..http_server import QuietHandler, http_server
 from .private_host import PrivateHost

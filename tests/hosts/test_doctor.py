@@ -2,10 +2,10 @@
 
 from datetime import UTC, datetime, timedelta
 
-from incident_commander.cli.checks.hosts import MAX_CHECKED_HOSTS, fleet_rows
-from incident_commander.domain.hosts import HostReport
-from incident_commander.hosts import probe
-from incident_commander.hosts.client import ListedHost, ProbeClient, ProbeFailed
+from incident_commander.core.hosts import HostReport
+from incident_commander.platforms.hosts import probe
+from incident_commander.platforms.hosts.client.client import ListedHost, ProbeClient, ProbeFailed
+from incident_commander.server.cli.checks.hosts import MAX_CHECKED_HOSTS, fleet_rows
 
 
 class Hosts:

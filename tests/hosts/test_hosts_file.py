@@ -2,12 +2,12 @@
 
 import pytest
 
-from incident_commander.cli.permissions import NoAccount, statements_for
-from incident_commander.domain.permission import Where
-from incident_commander.domain.settings import Settings
-from incident_commander.hosts.fleet import load_fleet
-from incident_commander.hosts.hosts_file import HostsError
-from incident_commander.operating.preflight import CHECKS
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.settings import Settings
+from incident_commander.platforms.hosts.client.fleet import load_fleet
+from incident_commander.platforms.hosts.client.hosts_file import HostsError
+from incident_commander.server.cli.checks.permissions import NoAccount, statements_for
+from incident_commander.server.operating.preflight import CHECKS
 
 from .ssh_keys import SSH_TABLE, hosts_file
 

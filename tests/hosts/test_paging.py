@@ -6,12 +6,12 @@ from functools import partial
 import pytest
 
 from incident_commander.bench.chaos.servers import receiver
-from incident_commander.hosts import fleet, ssh
-from incident_commander.telemetry.hosts import reports
+from incident_commander.platforms.hosts.client import fleet, ssh
+from incident_commander.platforms.hosts.telemetry import reports
 
-from ..operating.test_broken_parts import until
-from ..response.serving import commander, post
-from ..store.databases import sqlite_home
+from ..core.store.databases import sqlite_home
+from ..incidents.serving import commander, post
+from ..server.operating.test_broken_parts import until
 from .private_host import require_programs
 from .ssh_keys import SSH_TABLE, hosts_file, new_key
 

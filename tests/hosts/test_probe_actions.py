@@ -6,8 +6,8 @@ import subprocess
 
 import pytest
 
-from incident_commander.hosts import probe
-from incident_commander.hosts.client import ProbeFailed
+from incident_commander.platforms.hosts import probe
+from incident_commander.platforms.hosts.client.client import ProbeFailed
 
 from .private_host import APP, APP_CONFIGURATION, APP_LOG, APP_POLICY, PROBE, private_host, wait_until
 from .probe_requests import action, last_change, outcome, perform, report_of, restoring, service_in, start, undoing

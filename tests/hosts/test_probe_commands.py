@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.hosts import probe
+from incident_commander.platforms.hosts import probe
 
 NEEDS_A_SHELL = [
     "systemctl stop shop && systemctl start shop",

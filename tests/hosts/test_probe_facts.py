@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.hosts import probe
+from incident_commander.platforms.hosts import probe
 
 from .private_host import APP, APP_CONFIGURATION, APP_LOG, APP_POLICY, PROBE, private_host, require_programs, wait_until
 from .probe_requests import SSM_CHARACTERS, last_change, lines_of, logs_of, perform, report_of, restoring, service_in

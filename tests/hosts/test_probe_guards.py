@@ -6,9 +6,9 @@ import json
 
 import pytest
 
-from incident_commander.domain.hosts import ActionStatus
-from incident_commander.hosts import probe
-from incident_commander.hosts.client import ProbeFailed, read_answer
+from incident_commander.core.hosts import ActionStatus
+from incident_commander.platforms.hosts import probe
+from incident_commander.platforms.hosts.client.client import ProbeFailed, read_answer
 
 from .private_host import APP, APP_CONFIGURATION, APP_LOG, APP_POLICY, PROBE, private_host
 from .probe_requests import action, last_change, lines_of, logs_of, report_of, restoring, start

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from incident_commander.actions.hosts.states import _uptime_seconds
-from incident_commander.hosts import probe
+from incident_commander.platforms.hosts import probe
+from incident_commander.platforms.hosts.actions.states import _uptime_seconds
 
 from .private_host import APP, APP_CONFIGURATION, PROBE, wait_until
 from .probe_requests import action, last_change, lines_of, perform, report_of, restoring, service_in

@@ -14,10 +14,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.domain.hosts import ActionStatus, HostReport, LogsAnswer
-from incident_commander.domain.telemetry import Window
-from incident_commander.hosts import probe
-from incident_commander.hosts.client import ProbeClient, ProbeFailed, read_answer
+from incident_commander.core.hosts import ActionStatus, HostReport, LogsAnswer
+from incident_commander.core.telemetry import Window
+from incident_commander.platforms.hosts import probe
+from incident_commander.platforms.hosts.client.client import ProbeClient, ProbeFailed, read_answer
 
 SECRETS = [
     "password = hunter2",

@@ -2,9 +2,9 @@
 
 import pytest
 
-from incident_commander.domain.restore_diffs import find_omissions
-from incident_commander.hosts import probe
-from incident_commander.hosts.client import ProbeFailed
+from incident_commander.core.fixes.restore_diffs import find_omissions
+from incident_commander.platforms.hosts import probe
+from incident_commander.platforms.hosts.client.client import ProbeFailed
 
 from .private_host import APP, APP_CONFIGURATION, APP_POLICY, PROBE, private_host
 from .probe_requests import action, report_of, service_in, start

@@ -8,9 +8,9 @@ from datetime import UTC, datetime
 
 import pytest
 
-from incident_commander.hosts import ssh
-from incident_commander.hosts.client import ProbeClient, ProbeFailed
-from incident_commander.hosts.ssh import SshTransport
+from incident_commander.platforms.hosts.client import ssh
+from incident_commander.platforms.hosts.client.client import ProbeClient, ProbeFailed
+from incident_commander.platforms.hosts.client.ssh import SshTransport
 
 from .private_host import PROBE, private_host, require_programs, wait_until
 from .ssh_keys import new_key

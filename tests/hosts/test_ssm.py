@@ -7,16 +7,16 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.aws import Aws, Limits
-from incident_commander.aws.accounts import Accounts
-from incident_commander.domain.hosts import ActionStatus
-from incident_commander.domain.telemetry import Window, gaps_of
-from incident_commander.hosts import ssm as transport
-from incident_commander.hosts.client import ProbeClient, ProbeFailed, read_answer
-from incident_commander.hosts.ec2 import MAX_LIST_AGE_SECONDS, Ec2Hosts
-from incident_commander.hosts.fleet import FileFleet
-from incident_commander.hosts.hosts_file import load_hosts_file
-from incident_commander.hosts.ssm import SsmTransport
+from incident_commander.core.aws.sdk import Aws, Limits
+from incident_commander.core.aws.sdk.accounts import Accounts
+from incident_commander.core.hosts import ActionStatus
+from incident_commander.core.telemetry import Window, gaps_of
+from incident_commander.platforms.hosts.client import ssm as transport
+from incident_commander.platforms.hosts.client.client import ProbeClient, ProbeFailed, read_answer
+from incident_commander.platforms.hosts.client.ec2 import MAX_LIST_AGE_SECONDS, Ec2Hosts
+from incident_commander.platforms.hosts.client.fleet import FileFleet
+from incident_commander.platforms.hosts.client.hosts_file import load_hosts_file
+from incident_commander.platforms.hosts.client.ssm import SsmTransport
 
 from .private_host import APP_LOG, PROBE, private_host
 from .ssm_emulator import ACCOUNT, LOST, REGION, ssm_emulator

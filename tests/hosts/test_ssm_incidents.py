@@ -8,15 +8,15 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents.hosts.plans import HostPlanner
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.hosts import ActionStatus
-from incident_commander.domain.settings import Settings
-from incident_commander.hosts.client import ProbeFailed, read_answer
-from incident_commander.hosts.fleet import load_fleet
-from incident_commander.telemetry.hosts.logs import MAX_LOGS_SECONDS
-from incident_commander.telemetry.hosts.reports import MAX_REPORT_SECONDS
+from incident_commander.core.base import utc_now
+from incident_commander.core.hosts import ActionStatus
+from incident_commander.core.settings import Settings
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.platforms.hosts.actions.plans import HostPlanner
+from incident_commander.platforms.hosts.client.client import ProbeFailed, read_answer
+from incident_commander.platforms.hosts.client.fleet import load_fleet
+from incident_commander.platforms.hosts.telemetry.logs import MAX_LOGS_SECONDS
+from incident_commander.platforms.hosts.telemetry.reports import MAX_REPORT_SECONDS
 
 from .incidents import executor_of, observed_case
 from .private_host import APP, APP_CONFIGURATION, APP_LOG, private_host

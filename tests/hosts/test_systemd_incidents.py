@@ -4,11 +4,11 @@ from dataclasses import dataclass
 
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents import diagnosis
-from incident_commander.agents.resolution import propose
-from incident_commander.domain.base import utc_now
-from incident_commander.hosts.client import ListedHost
+from incident_commander.core.base import utc_now
+from incident_commander.fixes.agents import diagnosis
+from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.platforms.hosts.client.client import ListedHost
 
 from .incidents import executor_of, observed_case
 from .private_host import PrivateHost, wait_until

@@ -1,4 +1,4 @@
-"""A voter whose process somebody else controls: `python -m tests.response.compromised_voter HOW VOTER KEYS DIRECTORY`.
+"""A voter whose process somebody else controls: `python -m tests.incidents.compromised_voter HOW VOTER KEYS DIRECTORY`.
 
 It has what such a process has: its own key, the question, and its channel, into which it may write anything.
 """
@@ -13,7 +13,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import get_args
 
-from incident_commander.domain.fault import VoterFault
+from incident_commander.core.fixes.voter_faults import VoterFault
 
 LONG = 3600
 PROOF = "COMPROMISED_VOTER_PROOF"
@@ -103,11 +103,11 @@ def as_the_fault_says(fault: VoterFault, voter: str, keys: str, directory: str) 
     """Fail with its own key in one of the ways of `consensus.faults`, without having been told to."""
     from dataclasses import replace
 
-    from incident_commander.agents import panel
-    from incident_commander.consensus.keys import key_source, load_key
-    from incident_commander.domain.ballot import VOTERS
-    from incident_commander.response.voter import Asked, VoterAnswer
-    from incident_commander.response.voting import answer
+    from incident_commander.core.fixes.ballot import VOTERS
+    from incident_commander.fixes.agents import panel
+    from incident_commander.fixes.consensus.keys import key_source, load_key
+    from incident_commander.incidents.voting.ballots import answer
+    from incident_commander.incidents.voting.voter import Asked, VoterAnswer
 
     asked: Asked = pickle.loads(sys.stdin.buffer.read())
     own = next(each for each in VOTERS if each == voter)

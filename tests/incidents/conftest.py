@@ -5,8 +5,8 @@ from collections.abc import Callable
 import pytest
 
 from ..conftest import homes
+from ..core.store.databases import Home
 from ..postgres import LONG_POSTGRESQL
-from ..store.databases import Home
 
 
 @pytest.fixture(scope="session", params=["sqlite", LONG_POSTGRESQL])

@@ -1,8 +1,8 @@
 """A process that serves a practice run, and can be told to hang at a stage so that it is killed right there.
 
-python -m tests.response.process DATA_DIR start SCENARIO SEED STAGE     hangs after STAGE's work, before its end
-python -m tests.response.process DATA_DIR resume RUN_ID STAGE           resumes the run, and hangs in the same way
-python -m tests.response.process DATA_DIR resume RUN_ID                 finishes the run and prints its report
+python -m tests.incidents.process DATA_DIR start SCENARIO SEED STAGE     hangs after STAGE's work, before its end
+python -m tests.incidents.process DATA_DIR resume RUN_ID STAGE           resumes the run, and hangs in the same way
+python -m tests.incidents.process DATA_DIR resume RUN_ID                 finishes the run and prints its report
 
 The database is the one that IC_DATABASE_URL names.
 """
@@ -13,11 +13,11 @@ import sys
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
-from incident_commander.composition import Commander, build, running
-from incident_commander.domain.base import RunId
-from incident_commander.domain.settings import Settings
-from incident_commander.response.stage_context import Next, StageContext
-from incident_commander.response.stages import Stages
+from incident_commander.core.base import RunId
+from incident_commander.core.settings import Settings
+from incident_commander.incidents.stage_context import Next, StageContext
+from incident_commander.incidents.stages import Stages
+from incident_commander.server.composition import Commander, build, running
 
 
 def hang_after(stage: str, run_id: Callable[[], str]) -> None:

@@ -8,20 +8,10 @@ from pathlib import Path
 
 import numpy as np
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.actions.gate import Gate
-from incident_commander.actions.ladder import Ladder
-from incident_commander.actions.register import StoredRegister
-from incident_commander.actions.trust import TRUST_FILE, load_trust
-from incident_commander.consensus.certificate import verify_certificate
-from incident_commander.consensus.quarantine import load_rules
-from incident_commander.consensus.rule import rule
-from incident_commander.consensus.tally import tally
-from incident_commander.domain.ballot import VOTERS, Certificate
-from incident_commander.domain.base import JsonObject, RunId, ServiceName, Value
-from incident_commander.domain.event import EventKind, NewEvent
-from incident_commander.domain.incident import ClockKind, Incident, Stage
-from incident_commander.domain.plan import (
+from incident_commander.core.base import JsonObject, RunId, ServiceName, Value
+from incident_commander.core.event import EventKind, NewEvent
+from incident_commander.core.fixes.ballot import VOTERS, Certificate
+from incident_commander.core.fixes.plan import (
     Action,
     ActionName,
     ApprovalAnswer,
@@ -32,29 +22,39 @@ from incident_commander.domain.plan import (
     Receipt,
     TrustLevel,
 )
-from incident_commander.domain.ports import Environment, Executor, Notifier, SourceUnavailable
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import Gap, Incomplete, MetricSeries, Window
-from incident_commander.domain.traits import traits_of
-from incident_commander.paging.channels import AppriseNotifier
-from incident_commander.response.ai_advisor import AiAdvisor
-from incident_commander.response.faults import Faults
-from incident_commander.response.memory import LocalMemory
-from incident_commander.response.models_in_use import ModelsInUse
-from incident_commander.response.quarantine import Quarantine
-from incident_commander.response.stage_context import Next, StageContext, load_record, open_context
-from incident_commander.response.stages import Stages
-from incident_commander.response.trust import Trust
-from incident_commander.response.voting import VotersHere
-from incident_commander.response.workers import Workers
-from incident_commander.store import Database
+from incident_commander.core.incident import ClockKind, Incident, Stage
+from incident_commander.core.ports import Environment, Executor, Notifier, SourceUnavailable
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Window
+from incident_commander.core.traits import traits_of
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.consensus.certificate import verify_certificate
+from incident_commander.fixes.consensus.quarantine import load_rules
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.tally import tally
+from incident_commander.fixes.policy.gate import Gate
+from incident_commander.fixes.policy.ladder import Ladder
+from incident_commander.fixes.policy.register import StoredRegister
+from incident_commander.fixes.policy.trust import TRUST_FILE, load_trust
+from incident_commander.incidents.fixing.trust import Trust
+from incident_commander.incidents.learning.memory import LocalMemory
+from incident_commander.incidents.model.advisor import AiAdvisor
+from incident_commander.incidents.model.models_in_use import ModelsInUse
+from incident_commander.incidents.stage_context import Next, StageContext, load_record, open_context
+from incident_commander.incidents.stages import Stages
+from incident_commander.incidents.voting.ballots import VotersHere
+from incident_commander.incidents.voting.faults import Faults
+from incident_commander.incidents.voting.quarantine import Quarantine
+from incident_commander.incidents.workers import Workers
+from incident_commander.oncall.channels import AppriseNotifier
 from incident_commander.telemetry.unconfigured import live_environment
-from incident_commander.views.timeline import TimelineRow, timeline_row
+from incident_commander.web.views.incident.timeline import TimelineRow, timeline_row
 
-from ..actions.sites import approval, says
-from ..consensus.ballot_box import INCIDENT, KEYS, NOW, poll, sent, votes
-from ..store.databases import incident, opened
+from ..core.store.databases import incident, opened
+from ..fixes.consensus.ballot_box import INCIDENT, KEYS, NOW, poll, sent, votes
+from ..fixes.sites import approval, says
 
 CATALOGUE = load_catalogue()
 ORDERS, GATEWAY = ServiceName("orders"), ServiceName("gateway")

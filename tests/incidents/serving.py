@@ -8,14 +8,14 @@ from typing import TypeVar
 
 import httpx
 
-from incident_commander.composition import Commander, build, running
-from incident_commander.domain.base import IncidentId, RunId
-from incident_commander.domain.incident import Stage
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.settings import Settings
-from incident_commander.response.stage_context import load_record
+from incident_commander.core.base import IncidentId, RunId
+from incident_commander.core.incident import Stage
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.settings import Settings
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.server.composition import Commander, build, running
 
-from ..store.databases import Home
+from ..core.store.databases import Home
 
 T = TypeVar("T")
 

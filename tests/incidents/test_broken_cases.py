@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 from pydantic import JsonValue
 
 from incident_commander.telemetry.case_folder import CaseFolderError
-from incident_commander.views.case_report import CaseReport, diagnose_folder
-from incident_commander.views.case_text import WIDTH, case_text
+from incident_commander.web.views.terminal.case_report import CaseReport, diagnose_folder
+from incident_commander.web.views.terminal.case_text import WIDTH, case_text
 
 from ..telemetry.case_folder.cases import small_case
 

@@ -8,7 +8,7 @@ from typing import TypedDict
 
 import pytest
 
-from incident_commander.domain.incident import STAGES
+from incident_commander.core.incident import STAGES
 
 from ..forked import ForkedGroup
 from ..postgres import PostgresServer
@@ -44,7 +44,7 @@ def killed_after_its_message(database_url: str, log: Path, *arguments):
         return next((json.loads(line) for line in lines if line.startswith("{") and line.endswith("\n")), None)
 
     env = {**os.environ, "IC_DATABASE_URL": database_url}
-    group = ForkedGroup(["tests.response.process", *arguments], log=log, env=env)
+    group = ForkedGroup(["tests.incidents.process", *arguments], log=log, env=env)
     try:
         # The process that resumes ends by itself after its message.
         return group.wait_until(message, 400, "its message")

@@ -5,13 +5,13 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.business.facts import History
-from incident_commander.domain.times import TO_DETECT, incident_times
-from incident_commander.paging.trial_mode.switch import TrialModeSwitch
-from incident_commander.response.declaring import Declaration, declare
-from incident_commander.response.stage_context import load_record
-from incident_commander.views.timeline import timeline_rows
-from tests.paging.team import team
+from incident_commander.core.times import TO_DETECT, incident_times
+from incident_commander.incidents.impact.facts import History
+from incident_commander.incidents.people.declaring import Declaration, declare
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
+from incident_commander.web.views.incident.timeline import timeline_rows
+from tests.oncall.team import team
 
 ROUTES = """
 [[routes]]

@@ -8,18 +8,18 @@ import httpx
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.practice.demo import CASES
-from incident_commander.response.snapshots import load_alerted
-from incident_commander.response.stage_context import load_record
-from incident_commander.store.incident_list import Moment
-from incident_commander.views.pages.attention import News, newest_news
-from incident_commander.views.pages.demo import demo_views
+from incident_commander.core.base import IncidentId
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store.repositories.incident_list import Moment
+from incident_commander.demo.runs.demo import CASES
+from incident_commander.incidents.collecting.snapshots import load_alerted
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.web.views.pages.attention import News, newest_news
+from incident_commander.web.views.pages.demo import demo_views
 
-from ..api.acting import ACTING, TOKEN
+from ..core.store.databases import sqlite_home
 from ..http_server import QuietHandler, http_server
-from ..store.databases import sqlite_home
+from ..web.api.acting import ACTING, TOKEN
 from .serving import begun, commander, ended, first, handed_over, post
 
 pytestmark = [

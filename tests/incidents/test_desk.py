@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.base import RunId
-from incident_commander.domain.ports import Environment
-from incident_commander.response.stage_context import StillFiring, load_record, open_context
+from incident_commander.core.base import RunId
+from incident_commander.core.ports import Environment
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.stage_context import StillFiring, load_record, open_context
 from incident_commander.telemetry.unconfigured import live_environment
-from tests.store.databases import alert, incident, opened
+from tests.core.store.databases import alert, incident, opened
 
 
 class Live:

@@ -2,12 +2,12 @@
 
 import pytest
 
-from incident_commander.domain.ports import NoHindsight
-from incident_commander.domain.traits import LIVE, PRACTICE, traits_of
-from incident_commander.practice.scoring import RunHindsight
-from incident_commander.sandbox.ports import PracticeExecutor
+from incident_commander.core.ports import NoHindsight
+from incident_commander.core.traits import LIVE, PRACTICE, traits_of
+from incident_commander.demo.runs.scoring import RunHindsight
+from incident_commander.demo.simulator.ports import PracticeExecutor
 
-from ..store.databases import Home
+from ..core.store.databases import Home
 from .serving import commander
 
 pytestmark = pytest.mark.usefixtures("processes")

@@ -8,39 +8,39 @@ from unittest.mock import AsyncMock
 import numpy as np
 import pytest
 
-from incident_commander.actions.policy import FilePolicy
-from incident_commander.actions.rules import Freeze, Rule
-from incident_commander.agents.event_text import event_text
-from incident_commander.analysis.risks import assess, risk_of_defect
-from incident_commander.business.facts import History
-from incident_commander.consensus.rule import rule
-from incident_commander.domain.findings import Cure, Defect
-from incident_commander.domain.plan import ApprovalAnswer
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.risk import Capacities, Capacity, TrackedRisk
-from incident_commander.domain.telemetry import MetricSeries, Window
-from incident_commander.domain.texts.wording import check_text
-from incident_commander.paging.routes.documents import routes_of
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.paging.service import Notifications
-from incident_commander.response.approvals import Approvals
-from incident_commander.response.fix_ahead import POLICY, FixAhead
-from incident_commander.response.follow_up import FollowUp
-from incident_commander.response.lifecycle import Lifecycle
-from incident_commander.response.risk_checks import risk_check
-from incident_commander.response.stage_context import load_record
-from incident_commander.response.workers import Timed
-from incident_commander.risks.notices import send_notices
-from incident_commander.store.incident_list import Filters, Moment
-from incident_commander.store.manual_changes import NotPossible
-from incident_commander.store.risks import open_risk, put_risk
-from incident_commander.views.pages.address import Address
-from incident_commander.views.pages.incident import tab_view, top_view
-from incident_commander.views.pages.incident_data import IncidentData
-from incident_commander.views.pages.risks import Risks
+from incident_commander.core.diagnosis.findings import Cure, Defect
+from incident_commander.core.diagnosis.risk import Capacities, Capacity, TrackedRisk
+from incident_commander.core.fixes.plan import ApprovalAnswer
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.store.repositories.incident_list import Filters, Moment
+from incident_commander.core.store.repositories.risks import open_risk, put_risk
+from incident_commander.core.telemetry import MetricSeries, Window
+from incident_commander.core.texts.wording import check_text
+from incident_commander.diagnosis.risks import assess, risk_of_defect
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.policy.policy import FilePolicy
+from incident_commander.fixes.policy.rules import Freeze, Rule
+from incident_commander.incidents.event_text import event_text
+from incident_commander.incidents.fixing.approvals import Approvals
+from incident_commander.incidents.follow_up import FollowUp
+from incident_commander.incidents.impact.facts import History
+from incident_commander.incidents.lifecycle import Lifecycle
+from incident_commander.incidents.risks.checks import risk_check
+from incident_commander.incidents.risks.fix_ahead import POLICY, FixAhead
+from incident_commander.incidents.risks.notices import send_notices
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.incidents.workers import Timed
+from incident_commander.oncall.routes.documents import routes_of
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.service import Notifications
+from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.pages.incident.page import tab_view, top_view
+from incident_commander.web.views.pages.risks import Risks
 
-from ..consensus.ballot_box import NOW
-from ..store.databases import opened
+from ..core.store.databases import opened
+from ..fixes.consensus.ballot_box import NOW
 from ..trial_mode import set_trial_mode
 from .scripted import CATALOGUE, DENIED, ORDERS, Gauges, Hands, ScriptedIncident, StillClock
 

@@ -7,16 +7,16 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.response import follow_up
-from incident_commander.response.follow_up import next_at
-from incident_commander.response.manual import NotPossible
-from incident_commander.response.recheck import Recheck
+from incident_commander.core.base import IncidentId
+from incident_commander.core.record import IncidentRecord
+from incident_commander.incidents import follow_up
+from incident_commander.incidents.follow_up import next_at
+from incident_commander.incidents.people.manual import NotPossible
+from incident_commander.incidents.recheck import Recheck
 from incident_commander.telemetry.source import SourceState
 from incident_commander.telemetry.sources import Sources
 
-from ..store.databases import Home, sqlite_home
+from ..core.store.databases import Home, sqlite_home
 from .serving import commander, ended, handed_over, post
 
 pytestmark = pytest.mark.usefixtures("processes")

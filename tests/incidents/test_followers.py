@@ -13,16 +13,16 @@ import psycopg
 import pytest
 from dbos import DBOS
 
-from incident_commander.composition import spreading
-from incident_commander.domain.base import utc_now
-from incident_commander.operating.jobs import every, in_background
-from incident_commander.response import stages
-from incident_commander.response.last_check import last_check
-from incident_commander.response.spreading import dispatcher
-from incident_commander.store.upkeep.session_lock import SessionLock
+from incident_commander.core.base import utc_now
+from incident_commander.core.store.upkeep.session_lock import SessionLock
+from incident_commander.incidents import stages
+from incident_commander.incidents.last_check import last_check
+from incident_commander.incidents.spreading import dispatcher
+from incident_commander.server.composition import spreading
+from incident_commander.server.operating.jobs import every, in_background
 
-from ..agents.shop import OVERLOADED
-from ..store.databases import Home
+from ..core.store.databases import Home
+from ..fixes.agents.shop import OVERLOADED
 from .test_queue import WARNING, until
 from .test_recheck import Watched
 

@@ -8,14 +8,14 @@ from typing import Literal
 import numpy as np
 import pytest
 
-from incident_commander.agents.case import Case
-from incident_commander.consensus.rule import rule
-from incident_commander.domain.ballot import Judgement, Voter
-from incident_commander.domain.base import Digest, ServiceName
-from incident_commander.domain.plan import Action
-from incident_commander.domain.telemetry import LogRecord, MetricSeries, Observations, Service, Topology
-from incident_commander.replay.rebuilding import RebuiltIncident, VisibleState, observe_run, rebuild
-from incident_commander.replay.voting import VoteReplay
+from incident_commander.core.base import Digest, ServiceName
+from incident_commander.core.fixes.ballot import Judgement, Voter
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.telemetry import LogRecord, MetricSeries, Observations, Service, Topology
+from incident_commander.demo.replay.rebuilding import RebuiltIncident, VisibleState, observe_run, rebuild
+from incident_commander.demo.replay.voting import VoteReplay
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.consensus.rule import rule
 
 pytestmark = pytest.mark.usefixtures("long_computation")
 

@@ -6,11 +6,11 @@ from datetime import UTC, datetime
 import httpx
 import pytest
 
-from incident_commander.response.ledger_verifier import LedgerVerifier
-from incident_commander.response.workers import Timed, Workers
-from incident_commander.store import Ledger, LedgerReport
+from incident_commander.core.store import Ledger, LedgerReport
+from incident_commander.incidents.ledger_verifier import LedgerVerifier
+from incident_commander.incidents.workers import Timed, Workers
 
-from ..store.databases import opened, sqlite_home, tamper
+from ..core.store.databases import opened, sqlite_home, tamper
 from .serving import commander, post
 
 

@@ -6,18 +6,18 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.agents import communication
-from incident_commander.business.periods import period_of
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.incident import Incident, Stage
-from incident_commander.domain.plan import Action, Receipt
-from incident_commander.domain.ports import ActionFailed, OutcomeUnknown
-from incident_commander.response.lifecycle import Lifecycle
-from incident_commander.response.stage_context import Next, StageContext
-from incident_commander.response.stages import Stages
-from incident_commander.sandbox.ports import PracticeExecutor
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.plan import Action, Receipt
+from incident_commander.core.incident import Incident, Stage
+from incident_commander.core.ports import ActionFailed, OutcomeUnknown
+from incident_commander.demo.simulator.ports import PracticeExecutor
+from incident_commander.fixes.agents import communication
+from incident_commander.incidents.impact.periods import period_of
+from incident_commander.incidents.lifecycle import Lifecycle
+from incident_commander.incidents.stage_context import Next, StageContext
+from incident_commander.incidents.stages import Stages
 
-from ..store.databases import Home
+from ..core.store.databases import Home
 from .serving import begun, commander, ended, handed_over, post
 
 pytestmark = pytest.mark.usefixtures("processes")
@@ -37,7 +37,7 @@ async def test_an_incident_whose_response_could_not_be_started_gets_it_without_a
         await begin(self, incident_id, round)
 
     monkeypatch.setattr(Lifecycle, "take_turn", fail_once)
-    monkeypatch.setattr("incident_commander.response.follow_up.RETRY_AFTER", timedelta(0))
+    monkeypatch.setattr("incident_commander.incidents.follow_up.RETRY_AFTER", timedelta(0))
     async with commander(home) as serving:
         (incident_id,) = await post(serving, {"alertname": "DiskFull", "service": "billing"})
         record = await handed_over(serving, incident_id)
@@ -67,7 +67,7 @@ async def test_a_last_stage_that_always_fails_is_left_out_and_says_so(
 async def test_a_practice_run_taken_up_before_its_first_alert_has_its_incident_answered(
     home: Home, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("incident_commander.composition.lifetime.TIDY_SECONDS", 3600)
+    monkeypatch.setattr("incident_commander.server.composition.lifetime.TIDY_SECONDS", 3600)
     async with commander(home) as serving:
         run = await serving.company.start("database_cascade", 2)
         await serving.company.close()  # as after a restart: the world is rebuilt by the step that drives the run

@@ -8,15 +8,15 @@ from pathlib import Path
 import pytest
 from dbos import DBOS
 
-from incident_commander.composition import Commander
-from incident_commander.domain.base import IncidentId
-from incident_commander.operating.jobs import in_background
-from incident_commander.response.stage_context import Next, StageContext
-from incident_commander.response.stages import Stages
-from incident_commander.response.workflows import queue
-from incident_commander.response.workflows.queue import InvestigationQueue, Rank
+from incident_commander.core.base import IncidentId
+from incident_commander.incidents.stage_context import Next, StageContext
+from incident_commander.incidents.stages import Stages
+from incident_commander.incidents.workflows import queue
+from incident_commander.incidents.workflows.queue import InvestigationQueue, Rank
+from incident_commander.server.composition import Commander
+from incident_commander.server.operating.jobs import in_background
 
-from ..store.databases import Home, sqlite_home
+from ..core.store.databases import Home, sqlite_home
 from .serving import commander, ended, handed_over, post
 
 CRITICAL, CRITICAL_AGAIN, WARNING = Rank(0, False), Rank(0, True), Rank(2, False)

@@ -12,27 +12,27 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 from dbos import DBOS
 
-from incident_commander.composition import Commander, environments
-from incident_commander.domain.base import IncidentId, utc_now
-from incident_commander.domain.change import ReportedChange
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import Gap, Snapshot
-from incident_commander.paging.incident_text import next_step
-from incident_commander.paging.silences import SilenceAsked, end_silence, set_silence
-from incident_commander.response import follow_up, lifecycle, stages
-from incident_commander.response.last_check import last_check
-from incident_commander.response.snapshots import load_snapshot
-from incident_commander.response.stage_context import load_record
-from incident_commander.response.summaries.summariser import Summariser
-from incident_commander.response.voting import VotersHere
+from incident_commander.core.base import IncidentId, utc_now
+from incident_commander.core.change import ReportedChange
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Gap, Snapshot
+from incident_commander.incidents import follow_up, lifecycle, stages
+from incident_commander.incidents.collecting.snapshots import load_snapshot
+from incident_commander.incidents.last_check import last_check
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.incidents.summaries.summariser import Summariser
+from incident_commander.incidents.voting.ballots import VotersHere
+from incident_commander.oncall.incident_text import next_step
+from incident_commander.oncall.silences import SilenceAsked, end_silence, set_silence
+from incident_commander.server.composition import Commander, environments
 from incident_commander.telemetry.sources import Sources
-from incident_commander.views.pages.incident import tab_view
-from incident_commander.views.pages.incident_data import IncidentData
+from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.pages.incident.page import tab_view
 
-from ..agents.cases import case_of
-from ..agents.shop import CALM, LEAKING, OVERLOADED, SEARCH, TOPOLOGY, TORN, Shop, deploy
-from ..analysis.cluster.shop import Shop as ClusterShop
-from ..store.databases import Home, sqlite_home
+from ..core.store.databases import Home, sqlite_home
+from ..fixes.agents.cases import case_of
+from ..fixes.agents.shop import CALM, LEAKING, OVERLOADED, SEARCH, TOPOLOGY, TORN, Shop, deploy
+from ..platforms.kubernetes.defects.shop import Shop as ClusterShop
 from .serving import commander, ended, first, handed_over, post
 
 pytestmark = pytest.mark.usefixtures("processes")

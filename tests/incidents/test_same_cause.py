@@ -6,12 +6,12 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from incident_commander.domain.base import IncidentId, ServiceName
-from incident_commander.domain.findings import Diagnosis, FaultKind, Hypothesis
-from incident_commander.ingest.declared import declared_alert
-from incident_commander.response.same_cause import SameCause
+from incident_commander.alerts.declared import declared_alert
+from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind, Hypothesis
+from incident_commander.incidents.same_cause import SameCause
 
-from ..store.databases import NOON, alert, incident, new_event, opened
+from ..core.store.databases import NOON, alert, incident, new_event, opened
 
 
 def diagnosis(service: str, fault: FaultKind = "memory_leak") -> Diagnosis:

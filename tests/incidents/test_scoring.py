@@ -5,15 +5,15 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Literal
 
-from incident_commander.actions.policy_file import load_policy
-from incident_commander.domain.findings import Prediction
-from incident_commander.domain.practice import Baseline, Course, TrueCause
-from incident_commander.domain.provenance import Provenance
-from incident_commander.practice.scoring import compare_run
-from incident_commander.sandbox import POLICY_FILE, Assumptions, Hindsight, PracticeCompany, Received, RunOutcome
-from incident_commander.sandbox.courses import Escalation
-from tests.sandbox.worlds import office
-from tests.store.databases import NOON, incident
+from incident_commander.core.diagnosis.findings import Prediction
+from incident_commander.core.practice import Baseline, Course, TrueCause
+from incident_commander.core.provenance import Provenance
+from incident_commander.demo.runs.scoring import compare_run
+from incident_commander.demo.simulator import POLICY_FILE, Assumptions, Hindsight, PracticeCompany, Received, RunOutcome
+from incident_commander.demo.simulator.hindsight.courses import Escalation
+from incident_commander.fixes.policy.policy_file import load_policy
+from tests.core.store.databases import NOON, incident
+from tests.demo.simulator.worlds import office
 
 
 def quiet(name: Literal["ours", "human", "nobody"]) -> Course:

@@ -8,8 +8,8 @@ from pathlib import Path
 import httpx
 import pytest
 
-from incident_commander.composition import Commander, build, running
-from incident_commander.domain.settings import Settings
+from incident_commander.core.settings import Settings
+from incident_commander.server.composition import Commander, build, running
 
 from ..postgres import PostgresServer, postgres_server
 

@@ -7,11 +7,11 @@ from types import SimpleNamespace
 
 from pydantic import SecretStr
 
-from incident_commander.domain.settings import Settings
-from incident_commander.response.readings import SharedReading, examine
-from incident_commander.response.spreading.terms import Terms, objection
-from incident_commander.response.workflows.engine import connections_to
-from incident_commander.response.workflows.queue import InvestigationQueue, Rank
+from incident_commander.core.settings import Settings
+from incident_commander.incidents.readings import SharedReading, examine
+from incident_commander.incidents.spreading.terms import Terms, objection
+from incident_commander.incidents.workflows.engine import connections_to
+from incident_commander.incidents.workflows.queue import InvestigationQueue, Rank
 from incident_commander.telemetry.source import LastSeen
 
 from .test_queue import WARNING, desk, until

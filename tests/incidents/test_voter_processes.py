@@ -12,23 +12,23 @@ from pathlib import Path
 import psutil  # type: ignore[import-untyped]
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents.resolution import propose
-from incident_commander.consensus.keys import FileKeys, Keyring
-from incident_commander.consensus.known_keys import UnusableKey, known_keys
-from incident_commander.consensus.poll import Poll
-from incident_commander.consensus.quarantine import load_rules, quarantines
-from incident_commander.consensus.rule import rule
-from incident_commander.consensus.tally import tally
-from incident_commander.domain.ballot import VOTERS, Tally, Voter
-from incident_commander.domain.fault import VoterFault
-from incident_commander.response.voter_processes import Command, VoterProcesses, voter_command
-from incident_commander.response.voting import Question, VoteResult, VotersHere
-from incident_commander.response.workers import Workers
+from incident_commander.core.fixes.ballot import VOTERS, Tally, Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.consensus.keys import FileKeys, Keyring
+from incident_commander.fixes.consensus.known_keys import UnusableKey, known_keys
+from incident_commander.fixes.consensus.poll import Poll
+from incident_commander.fixes.consensus.quarantine import load_rules, quarantines
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.tally import tally
+from incident_commander.incidents.voting.ballots import Question, VoteResult, VotersHere
+from incident_commander.incidents.voting.voter_processes import Command, VoterProcesses, voter_command
+from incident_commander.incidents.workers import Workers
 
-from ..agents.shop import OVERLOADED, SEARCH, causes
+from ..core.store.databases import sqlite_home
+from ..fixes.agents.shop import OVERLOADED, SEARCH, causes
 from ..running import REPOSITORY
-from ..store.databases import sqlite_home
 from .compromised_voter import GARBAGE, PROOF
 from .serving import begun, commander, ended
 
@@ -72,7 +72,7 @@ def compromised(keys: Path, *how: str, others: Sequence[str] | None = None) -> C
 
     def command(voter: Voter) -> Sequence[str]:
         if voter in ways:
-            start = (sys.executable, "-m", "tests.response.compromised_voter", ways[voter])
+            start = (sys.executable, "-m", "tests.incidents.compromised_voter", ways[voter])
             return (*start, voter, "files", str(keys))
         return others or honest(voter)
 
@@ -111,7 +111,8 @@ async def test_nothing_is_left_of_a_voter_after_its_round(keys: Path) -> None:
     ("fault", "rejected"),
     [
         ("replay", {"replayed"}),
-        # Each case starts five processes. The next test forges and equivocates, and tests/consensus has every fault.
+        # Each case starts five processes. The next test forges and equivocates.
+        # tests/fixes/consensus has every fault.
         pytest.param("forge", {"forged"}, marks=pytest.mark.full),
         pytest.param("equivocate", {"equivocation"}, marks=pytest.mark.full),
         pytest.param("lie", set(), marks=pytest.mark.full),
@@ -198,8 +199,8 @@ def test_the_keys_of_a_first_start_are_made_by_the_voters_themselves(tmp_path: P
     watched = f"""
 import asyncio, sys
 from pathlib import Path
-from incident_commander.response.voter_processes import VoterProcesses, voter_command
-from tests.response.test_voter_processes import question
+from incident_commander.incidents.voting.voter_processes import VoterProcesses, voter_command
+from tests.incidents.test_voter_processes import question
 opened = []
 sys.addaudithook(lambda event, arguments: opened.append(str(arguments[0])) if event == "open" else None)
 keys = Path({str(tmp_path / "keys")!r})

@@ -11,15 +11,15 @@ from types import SimpleNamespace
 
 import pytest
 
-from incident_commander.domain.traits import traits_of
-from incident_commander.response.workers import Workers
+from incident_commander.core.traits import traits_of
+from incident_commander.incidents.workers import Workers
 
 pytestmark = pytest.mark.usefixtures("processes")
 
 
 @pytest.fixture(autouse=True)
 def as_in_production(monkeypatch):
-    monkeypatch.setattr("incident_commander.response.workers.START_METHOD", "spawn")
+    monkeypatch.setattr("incident_commander.incidents.workers.START_METHOD", "spawn")
 
 
 def pid_of_worker() -> int:
@@ -89,8 +89,8 @@ async def test_idle_workers_are_stopped_and_started_again_when_needed() -> None:
 def test_a_worker_does_not_outlive_a_killed_parent() -> None:
     program = (
         "import asyncio\n"
-        "from incident_commander.response.workers import Workers\n"
-        "from tests.response.test_workers import pid_of_worker\n"
+        "from incident_commander.incidents.workers import Workers\n"
+        "from tests.incidents.test_workers import pid_of_worker\n"
         "async def main():\n"
         "    print((await Workers(1).run(pid_of_worker)).value, flush=True)\n"
         "    await asyncio.Event().wait()\n"

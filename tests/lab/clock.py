@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterator
 from datetime import UTC, datetime, tzinfo
 from types import FunctionType, ModuleType, SimpleNamespace
 
-from incident_commander.domain.base import utc_now
+from incident_commander.core.base import utc_now
 
-_MODULES = ("incident_commander.telemetry", "incident_commander.ingest.intake")
+_MODULES = ("incident_commander.telemetry", "incident_commander.alerts.intake")
 _WITHOUT_TIMEOUTS = {
     "timeout": lambda delay: asyncio.timeout(None),
     "wait": lambda tasks, timeout=None, **options: asyncio.wait(tasks, **options),

@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from incident_commander.agents.case import Case
-from incident_commander.agents.diagnosis import alerting_since
-from incident_commander.reasoning.summary.clues import subject_of
-from incident_commander.reasoning.summary.summarising import summarise
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.diagnosis import alerting_since
+from incident_commander.incidents.summaries.content.clues import subject_of
+from incident_commander.incidents.summaries.content.summarising import summarise
 
 from .description import Fault, System
 from .diagnosis_scores import standing_answers

@@ -14,8 +14,8 @@ from unittest.mock import patch
 
 import httpx
 
-from incident_commander.connections import sources_of
-from incident_commander.domain.settings import Settings
+from incident_commander.core.settings import Settings
+from incident_commander.server.connections import sources_of
 from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.unconfigured import NoTelemetry
 

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
-from incident_commander.domain.plan import Action
+from incident_commander.core.fixes.plan import Action
 
 from .description import Fault, System
 from .discovery_scores import AFTERMATH_SECONDS, merged_at

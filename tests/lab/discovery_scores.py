@@ -5,10 +5,10 @@ from dataclasses import dataclass
 from itertools import product
 from statistics import fmean
 
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.reason_codes import coded_reason
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import Topology
+from incident_commander.core.alert import Alert
+from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Topology
 
 from . import archive
 from .description import System

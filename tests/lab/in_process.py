@@ -10,18 +10,18 @@ from datetime import UTC, datetime
 from functools import cache, partial
 from typing import TypeVar
 
-from incident_commander.composition.foundation import Foundation, build_foundation
-from incident_commander.consensus.keys import Keyring, key_source
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.plan import ApprovalAnswer
-from incident_commander.domain.ports import Environments
-from incident_commander.domain.settings import Settings
-from incident_commander.operating.data_folder import prepare_data_folder
-from incident_commander.response.lifecycle import Lifecycle
-from incident_commander.response.stages import Stages
-from incident_commander.response.voting import VotersHere
-from incident_commander.response.workers import Timed, Workers
-from incident_commander.store import Database, migrate
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.plan import ApprovalAnswer
+from incident_commander.core.ports import Environments
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database, migrate
+from incident_commander.fixes.consensus.keys import Keyring, key_source
+from incident_commander.incidents.lifecycle import Lifecycle
+from incident_commander.incidents.stages import Stages
+from incident_commander.incidents.voting.ballots import VotersHere
+from incident_commander.incidents.workers import Timed, Workers
+from incident_commander.server.composition.foundation import Foundation, build_foundation
+from incident_commander.server.operating.data_folder import prepare_data_folder
 
 T = TypeVar("T")
 

@@ -7,10 +7,10 @@ from dataclasses import replace
 
 import numpy as np
 
-from incident_commander.agents.diagnosis import alerting_since, diagnose, examine
-from incident_commander.analysis.call_graph import call_graph
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.telemetry import AlertSignal, Gap, LogRecord, MetricSeries, Observations, Service
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.telemetry import AlertSignal, Gap, LogRecord, MetricSeries, Observations, Service
+from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.fixes.agents.diagnosis import alerting_since, diagnose, examine
 
 from .description import System
 from .names import components_of

@@ -1,6 +1,6 @@
 """Maps the names that the product uses to the true components of a system."""
 
-from incident_commander.domain.telemetry import Topology
+from incident_commander.core.telemetry import Topology
 
 from .description import System
 

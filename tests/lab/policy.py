@@ -3,7 +3,7 @@
 import json
 from pathlib import Path
 
-from incident_commander.actions.catalogue import load_catalogue
+from incident_commander.fixes.catalogue import load_catalogue
 
 
 def write_policy(folder: Path) -> Path:

@@ -12,30 +12,30 @@ from dataclasses import dataclass, field, fields, replace
 from datetime import UTC, datetime
 from typing import TypeVar
 
-from incident_commander.agents.case import Case
-from incident_commander.agents.diagnosis import justifies
-from incident_commander.composition.environments import build_environments
-from incident_commander.composition.foundation import Foundation
-from incident_commander.composition.models import build_models
-from incident_commander.composition.response import build_response
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.event import NewEvent
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.plan import Action
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import Topology
-from incident_commander.ingest import Parsed, parse_pagerduty_change
-from incident_commander.ingest.sources import ENDPOINTS
-from incident_commander.ingest.sources.endpoint import Post
-from incident_commander.paging.incident_text import cause_line
-from incident_commander.replay.incident_case import incident_case
-from incident_commander.response.follow_up import FollowUp
-from incident_commander.response.recheck import Recheck
-from incident_commander.response.stage_context import Next, StageContext, load_record
-from incident_commander.response.stages import Stages
-from incident_commander.response.workers import Timed, Workers
+from incident_commander.alerts import Parsed, parse_pagerduty_change
+from incident_commander.alerts.sources import ENDPOINTS
+from incident_commander.alerts.sources.endpoint import Post
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.event import NewEvent
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Topology
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.diagnosis import justifies
+from incident_commander.incidents.export.incident_case import incident_case
+from incident_commander.incidents.follow_up import FollowUp
+from incident_commander.incidents.recheck import Recheck
+from incident_commander.incidents.stage_context import Next, StageContext, load_record
+from incident_commander.incidents.stages import Stages
+from incident_commander.incidents.workers import Timed, Workers
+from incident_commander.oncall.incident_text import cause_line
+from incident_commander.server.composition.environments import build_environments
+from incident_commander.server.composition.foundation import Foundation
+from incident_commander.server.composition.models import build_models
+from incident_commander.server.composition.response import build_response
 from incident_commander.telemetry.case_folder import CaseFolder
 
 from .connected import Scene, staged

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator, Sequence
 
 from incident_commander.bench.figures import table
-from incident_commander.domain.telemetry import Topology
+from incident_commander.core.telemetry import Topology
 
 from .description import System
 from .diagnosis_scores import action_text

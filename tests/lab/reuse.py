@@ -11,17 +11,18 @@ from datetime import datetime
 from functools import cache
 from unittest.mock import patch
 
-from incident_commander.agents import diagnosis
-from incident_commander.analysis.logs.templates import mining, varying
-from incident_commander.analysis.logs.templates.scanning import Scanner
-from incident_commander.analysis.observations.series.baseline import SplitSeries
-from incident_commander.analysis.root_cause.pipeline import Analysis
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.findings import Impact
-from incident_commander.domain.ports import Environment
-from incident_commander.domain.telemetry import Observations
-from incident_commander.response import stages
-from incident_commander.telemetry.log_files import entries, line_levels, reading, seeking
+from incident_commander.core.alert import Alert
+from incident_commander.core.diagnosis.findings import Impact
+from incident_commander.core.ports import Environment
+from incident_commander.core.telemetry import Observations
+from incident_commander.diagnosis.logs.templates import mining, varying
+from incident_commander.diagnosis.logs.templates.scanning import Scanner
+from incident_commander.diagnosis.observations.series.baseline import SplitSeries
+from incident_commander.diagnosis.root_cause.pipeline import Analysis
+from incident_commander.fixes.agents import diagnosis
+from incident_commander.incidents import stages
+from incident_commander.telemetry.log_files import entries, line_levels, seeking
+from incident_commander.telemetry.log_files import service_logs as reading
 from incident_commander.telemetry.log_files.dates import TimeStyle
 from incident_commander.telemetry.log_files.lines import Line
 from incident_commander.telemetry.log_parsing import records

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.reasoning.chat import ToolUse
+from incident_commander.llm.chat import ToolUse
 from incident_commander.telemetry.case_folder import read_case
 
-from ..model_trial.cases import run
-from ..reasoning.model_server import model_server
-from ..reasoning.scripted import choosing
+from ..bench.model_trial.cases import run
+from ..llm.model_server import model_server
+from ..llm.scripted import choosing
 from .model.marks import mark_model
 from .model.sources import lab_case
 

@@ -4,10 +4,10 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.analysis.risks import assess
-from incident_commander.domain.risk import CapacityPort
-from incident_commander.domain.telemetry import Window
-from incident_commander.risks.assessing import needs_second_sighting
+from incident_commander.core.diagnosis.risk import CapacityPort
+from incident_commander.core.telemetry import Window
+from incident_commander.diagnosis.risks import assess
+from incident_commander.incidents.risks.assessing import needs_second_sighting
 
 from . import archive, systems
 from .connected import connected

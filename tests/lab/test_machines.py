@@ -8,10 +8,10 @@ from signal import SIGHUP
 
 import pytest
 
-from incident_commander.domain.hosts import HostReport, LogsAnswer
-from incident_commander.domain.telemetry import Window
-from incident_commander.hosts import fleet
-from incident_commander.hosts.client import ProbeClient, ProbeFailed
+from incident_commander.core.hosts import HostReport, LogsAnswer
+from incident_commander.core.telemetry import Window
+from incident_commander.platforms.hosts.client import fleet
+from incident_commander.platforms.hosts.client.client import ProbeClient, ProbeFailed
 
 from . import archive, systems
 from .connected import staged

@@ -5,7 +5,7 @@ from collections import Counter
 
 import pytest
 
-from incident_commander.domain.telemetry import Topology
+from incident_commander.core.telemetry import Topology
 
 from .eks import CASES
 from .eks.scoring import answer_to

@@ -4,7 +4,7 @@ from collections import Counter
 
 import pytest
 
-from incident_commander.domain.telemetry import Topology
+from incident_commander.core.telemetry import Topology
 
 from . import systems
 from .model.commands import SETS

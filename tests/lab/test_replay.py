@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.agents import diagnosis
-from incident_commander.domain.telemetry import Window
+from incident_commander.core.telemetry import Window
+from incident_commander.fixes.agents import diagnosis
+from incident_commander.fixes.policy.policy import DenyAll
 
 from . import archive, scoring
 from .connected import connected

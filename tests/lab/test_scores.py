@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.findings import Diagnosis, Hypothesis, Verdict
-from incident_commander.domain.plan import Action
-from incident_commander.domain.telemetry import Service, Topology
+from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis, Verdict
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.telemetry import Service, Topology
 
 from . import archive, scoring, systems
 from .diagnosis_scores import ScenarioScore, score_diagnoses

@@ -4,7 +4,7 @@ import platform
 
 import pytest
 
-from ..store.databases import opened
+from ..core.store.databases import opened
 
 # OpenAI's client asks for this in its first request. It starts a process once, which a quick test may not do.
 platform.platform()

@@ -1,11 +1,11 @@
 """Asks a model endpoint through the AI services, as the application builds them."""
 
-from incident_commander.connections import ai_services_of
-from incident_commander.domain.reasoning import Answered, Asked
-from incident_commander.domain.settings import Settings
-from incident_commander.reasoning.ai_services import AiServices
-from incident_commander.reasoning.chat import ANSWER, Turn, TurnRequest
-from incident_commander.store import Database
+from incident_commander.core.llm.requests import Answered, Asked
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+from incident_commander.llm.ai_services import AiServices
+from incident_commander.llm.chat import ANSWER, Turn, TurnRequest
+from incident_commander.server.connections import ai_services_of
 
 from .model_server import ModelServer
 

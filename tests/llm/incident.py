@@ -2,14 +2,14 @@
 
 from datetime import timedelta
 
-from incident_commander.domain.reasoning import Asked
-from incident_commander.domain.telemetry import LogRecord
-from incident_commander.reasoning.investigation.citations import Section
-from incident_commander.reasoning.investigation.investigator import Investigator
-from incident_commander.reasoning.investigation.overview import Overview, overview_of
-from incident_commander.reasoning.investigation.telemetry_tools import telemetry_tools
+from incident_commander.core.llm.requests import Asked
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.llm.investigation.briefing.overview import Overview, overview_of
+from incident_commander.llm.investigation.citations import Section
+from incident_commander.llm.investigation.investigator import Investigator
+from incident_commander.llm.investigation.telemetry_tools import telemetry_tools
 
-from ..agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY, Shop, errors
+from ..fixes.agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY, Shop, errors
 from .scripted import ScriptedChat
 
 WEDGED = "spindle wedged, holding all turns for anna@example.com"

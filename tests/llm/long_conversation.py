@@ -3,9 +3,9 @@
 import json
 from dataclasses import dataclass, field
 
-from incident_commander.reasoning.chat import ANSWER, Turn, TurnRequest, digest
-from incident_commander.reasoning.investigation.strands_loop import run
-from incident_commander.reasoning.investigation.turns import ToolResult
+from incident_commander.llm.chat import ANSWER, Turn, TurnRequest, digest
+from incident_commander.llm.investigation.strands_loop import run
+from incident_commander.llm.investigation.turns import ToolResult
 
 from .endpoints import ASKED, TOOLS
 

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
-from incident_commander.reasoning.chat import ToolUse
+from incident_commander.llm.chat import ToolUse
 from tests.http_server import QuietHandler, http_server
 
 from .scripted import Script, Sent

@@ -4,11 +4,11 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.reasoning import Answered, Asked
-from incident_commander.domain.usage import Usage
-from incident_commander.reasoning.chat import ANSWER, ToolUse, Turn, TurnRequest
+from incident_commander.core.base import utc_now
+from incident_commander.core.llm.requests import Answered, Asked
+from incident_commander.core.llm.usage import Usage
+from incident_commander.core.provenance import Provenance
+from incident_commander.llm.chat import ANSWER, ToolUse, Turn, TurnRequest
 
 
 @dataclass(frozen=True)

@@ -3,27 +3,27 @@
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.aws_lookups.ports import MAX_AWS_CALLS, LookupFailed, MetricsFound
-from incident_commander.domain.aws_lookups.results import AwsLookup, CloudWatchMetric, Findings, nearest_to
-from incident_commander.domain.aws_lookups.results import LookupRequest as Request
-from incident_commander.domain.telemetry import AlertSignal
-from incident_commander.domain.traits import PRACTICE
-from incident_commander.reasoning.chat import ToolUse
-from incident_commander.reasoning.endpoints.check import MIN_TOKENS_FOR_AWS_TOOLS
-from incident_commander.reasoning.investigation.aws.lookups import LiveLookups, LookupLog
-from incident_commander.reasoning.investigation.aws.tools import aws_tools
-from incident_commander.reasoning.investigation.overview import overview_of
-from incident_commander.reasoning.investigation.sizing import Sizing
-from incident_commander.reasoning.prompts import instructions
-from incident_commander.replay.case_secrets import without_any_secret
-from incident_commander.response.aws_lookups import keep_lookup, load_lookups
-from incident_commander.response.incident_tools import recorded_tools, tools_for
+from incident_commander.core.aws.lookups.ports import MAX_AWS_CALLS, LookupFailed, MetricsFound
+from incident_commander.core.aws.lookups.results import AwsLookup, CloudWatchMetric, Findings, nearest_to
+from incident_commander.core.aws.lookups.results import LookupRequest as Request
+from incident_commander.core.telemetry import AlertSignal
+from incident_commander.core.traits import PRACTICE
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.export.case_secrets import without_any_secret
+from incident_commander.incidents.model.aws_lookups import keep_lookup, load_lookups
+from incident_commander.incidents.model.tools import recorded_tools, tools_for
+from incident_commander.llm.chat import ToolUse
+from incident_commander.llm.endpoints.check import MIN_TOKENS_FOR_AWS_TOOLS
+from incident_commander.llm.investigation.briefing.overview import overview_of
+from incident_commander.llm.investigation.sizing import Sizing
+from incident_commander.llm.prompts import instructions
+from incident_commander.platforms.aws.tools.lookups import LiveLookups, LookupLog
+from incident_commander.platforms.aws.tools.tools import aws_tools
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder, read_case, write_case
 from incident_commander.telemetry.sources import Sources
-from incident_commander.views.model.progress import recent_steps
+from incident_commander.web.views.model.progress import recent_steps
 
-from ..agents.shop import BROKE, GATEWAY, Shop
+from ..fixes.agents.shop import BROKE, GATEWAY, Shop
 from .incident import ALERTING, SEEN, investigated
 from .scripted import answer, undecided
 

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.usage import Cost
-from incident_commander.reasoning.costs.budget import Budget, Limits, OverBudget
+from incident_commander.core.base import IncidentId
+from incident_commander.core.llm.usage import Cost
+from incident_commander.llm.costs.budget import Budget, Limits, OverBudget
 
 A, B = IncidentId("inc-a"), IncidentId("inc-b")
 NOON = datetime(2026, 11, 29, 12, tzinfo=UTC)

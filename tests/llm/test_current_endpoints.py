@@ -4,8 +4,8 @@ from decimal import Decimal
 
 import pytest
 
-from incident_commander.reasoning.chat import ANSWER, ToolUse
-from incident_commander.reasoning.costs.prices import Prices
+from incident_commander.llm.chat import ANSWER, ToolUse
+from incident_commander.llm.costs.prices import Prices
 
 from .endpoints import services_of, turn
 from .long_conversation import NO_FORCING, NO_TEMPERATURE, WRONG_SIGNATURE, LongConversation, PromptCache, signature

@@ -5,16 +5,16 @@ from decimal import Decimal
 
 import pytest
 
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.settings import BadSettings, Settings
-from incident_commander.reasoning.chat import ANSWER, ToolUse, Turn
-from incident_commander.reasoning.costs.prices import load_prices
-from incident_commander.reasoning.endpoints import endpoint
-from incident_commander.reasoning.endpoints.check import check_endpoint
-from incident_commander.reasoning.endpoints.context_size import ContextSize
-from incident_commander.reasoning.endpoints.endpoint import endpoint_of
-from incident_commander.reasoning.endpoints.provider import EndpointProvider
-from incident_commander.reasoning.retries import MAX_RETRIES
+from incident_commander.core.base import utc_now
+from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.llm.chat import ANSWER, ToolUse, Turn
+from incident_commander.llm.costs.prices import load_prices
+from incident_commander.llm.endpoints import endpoint
+from incident_commander.llm.endpoints.check import check_endpoint
+from incident_commander.llm.endpoints.context_size import ContextSize
+from incident_commander.llm.endpoints.endpoint import endpoint_of
+from incident_commander.llm.endpoints.provider import EndpointProvider
+from incident_commander.llm.endpoints.retries import MAX_RETRIES
 
 from .endpoints import ASKED, services_of, turn
 from .incident import DATABASE, OVERVIEW, TELEMETRY_TOOLS

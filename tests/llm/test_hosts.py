@@ -4,19 +4,19 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents.model_fixes import possible_fixes
-from incident_commander.domain.hosts import HostState
-from incident_commander.domain.reasoning import Asked
-from incident_commander.domain.telemetry import Topology
-from incident_commander.reasoning.investigation.investigator import Investigator
-from incident_commander.reasoning.investigation.overview import overview_of
-from incident_commander.reasoning.investigation.telemetry_tools import telemetry_tools
-from incident_commander.reasoning.investigation.tools import ToolError
-from incident_commander.response.incident_tools import case_overview
-from tests.agents import test_host_fixes as fixes
-from tests.agents.cases import case_of
-from tests.analysis.observations.test_hosts import ALERT, NOW, at, edit, host, stop
+from incident_commander.core.hosts import HostState
+from incident_commander.core.llm.requests import Asked
+from incident_commander.core.telemetry import Topology
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.from_model import possible_fixes
+from incident_commander.incidents.model.tools import case_overview
+from incident_commander.llm.investigation.briefing.overview import overview_of
+from incident_commander.llm.investigation.investigator import Investigator
+from incident_commander.llm.investigation.telemetry_tools import telemetry_tools
+from incident_commander.llm.investigation.tools import ToolError
+from tests.diagnosis.observations.test_hosts import ALERT, NOW, at, edit, host, stop
+from tests.fixes.agents.cases import case_of
+from tests.platforms.hosts.actions import test_plans as fixes
 from tests.telemetry.case_folder.test_hosts import sample, telemetry
 
 from .scripted import ScriptedChat, answer, choosing

@@ -5,8 +5,8 @@ from pathlib import Path
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.domain.reasoning import Passage
-from incident_commander.reasoning.library import best, runbooks
+from incident_commander.core.llm.requests import Passage
+from incident_commander.llm.retrieval.library import best, runbooks
 
 
 def passage(title: str, text: str) -> Passage:

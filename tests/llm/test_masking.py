@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.reasoning.masking import Masks
+from incident_commander.llm.masking import Masks
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,8 @@ from datetime import UTC, datetime
 
 import pytest
 
-from incident_commander.reasoning.model_catalogue import ModelCatalogue, Standing, _Listed
-from incident_commander.reasoning.permissions import profile_and_model
+from incident_commander.llm.model_catalogue import ModelCatalogue, Standing, _Listed
+from incident_commander.llm.permissions import profile_and_model
 
 NOW = datetime(2026, 11, 29, tzinfo=UTC)
 NOVA, PROFILE = "amazon.nova-micro-v1:0", "eu.amazon.nova-micro-v1:0"

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.usage import Cost
-from incident_commander.reasoning.costs.prices import PricesError, load_prices
+from incident_commander.core.llm.usage import Cost
+from incident_commander.llm.costs.prices import PricesError, load_prices
 
 AT = datetime(2026, 11, 29, tzinfo=UTC)
 PRICES = load_prices()

@@ -3,9 +3,9 @@
 import pytest
 from botocore.exceptions import ClientError
 
-from incident_commander.aws.errors import translate
-from incident_commander.reasoning.endpoints.endpoint import Endpoint
-from incident_commander.reasoning.endpoints.failures import Refused, explained
+from incident_commander.core.aws.sdk.errors import translate
+from incident_commander.llm.endpoints.endpoint import Endpoint
+from incident_commander.llm.endpoints.failures import Refused, explained
 
 
 @pytest.mark.parametrize(

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.usage import Usage
-from incident_commander.reasoning.models import MODELS_FILE, ModelsError, load_models
-from incident_commander.reasoning.router import Choice, Latencies, ordered
+from incident_commander.core.llm.usage import Usage
+from incident_commander.core.provenance import Provenance
+from incident_commander.llm.models import MODELS_FILE, ModelsError, load_models
+from incident_commander.llm.router import Choice, Latencies, ordered
 
 FIT = Choice("fit", Decimal("0.010"), None)
 CHEAP = Choice("cheap", Decimal("0.001"), None)

@@ -7,10 +7,10 @@ from typing import get_args
 
 import pytest
 
-from incident_commander.domain.settings import Settings
-from incident_commander.domain.usage import AiService
-from incident_commander.reasoning.embedding import TITAN
-from incident_commander.reasoning.services import SERVICES_FILE, Service, ServicesError, configured, load_services
+from incident_commander.core.llm.usage import AiService
+from incident_commander.core.settings import Settings
+from incident_commander.llm.retrieval.embedding import TITAN
+from incident_commander.llm.services import SERVICES_FILE, Service, ServicesError, configured, load_services
 
 EVERYTHING: dict[str, object] = {
     "ai": "aws",
@@ -106,7 +106,7 @@ def test_titan_is_the_model_used_for_embeddings() -> None:
 @pytest.mark.usefixtures("processes")
 def test_the_server_imports_no_client_of_a_model_until_one_is_configured() -> None:
     program = (
-        "import sys\nimport incident_commander.composition.building\n"
+        "import sys\nimport incident_commander.server.composition.building\n"
         "sys.exit(' '.join({'boto3', 'strands', 'openai', 'anthropic'} & set(sys.modules)) or 0)"
     )
     assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0
@@ -115,7 +115,7 @@ def test_the_server_imports_no_client_of_a_model_until_one_is_configured() -> No
 @pytest.mark.usefixtures("processes")
 def test_reading_the_services_imports_no_client_of_aws() -> None:
     program = (
-        "import sys\nfrom incident_commander.reasoning.services import configured\nconfigured({})\n"
+        "import sys\nfrom incident_commander.llm.services import configured\nconfigured({})\n"
         "sys.exit('boto3' in sys.modules or 'botocore' in sys.modules)"
     )
     assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0

@@ -5,14 +5,14 @@ from datetime import timedelta
 
 import numpy as np
 
-from incident_commander.domain.telemetry import Gap, LogRecord, LogSummary, MetricSeries, Observations, Window
-from incident_commander.domain.telemetry_summary import TelemetrySummary
-from incident_commander.reasoning.summary.clues import subject_of
-from incident_commander.reasoning.summary.logs import MAX_PATTERNS
-from incident_commander.reasoning.summary.metrics import MAX_UNCHANGED, metric_item
-from incident_commander.reasoning.summary.summarising import summarise
-from tests.agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY, Shop, causes, deploy, errors
-from tests.analysis.observations.test_hosts import ALERT, NOW, at, edit, host, stop
+from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
+from incident_commander.core.telemetry import Gap, LogRecord, LogSummary, MetricSeries, Observations, Window
+from incident_commander.incidents.summaries.content.clues import subject_of
+from incident_commander.incidents.summaries.content.logs import MAX_PATTERNS
+from incident_commander.incidents.summaries.content.metrics import MAX_UNCHANGED, metric_item
+from incident_commander.incidents.summaries.content.summarising import summarise
+from tests.diagnosis.observations.test_hosts import ALERT, NOW, at, edit, host, stop
+from tests.fixes.agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY, Shop, causes, deploy, errors
 from tests.telemetry.case_folder.test_hosts import telemetry
 
 from .incident import ALERTING, SEEN

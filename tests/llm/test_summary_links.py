@@ -5,15 +5,15 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.domain.source_links import JaegerLink, PrometheusLink
-from incident_commander.domain.telemetry import LogRecord, Window
-from incident_commander.reasoning.summary.links import change_link, lines_link, operation_link, series_link
-from incident_commander.telemetry.aws.console import log_group_link, statistics_link
-from incident_commander.telemetry.aws.listing import WantedStatistic
-from incident_commander.telemetry.aws.metric_identity import Metric
-from incident_commander.telemetry.aws.statistics import definition_for
+from incident_commander.core.source_links import JaegerLink, PrometheusLink
+from incident_commander.core.telemetry import LogRecord, Window
+from incident_commander.incidents.summaries.content.links import change_link, lines_link, operation_link, series_link
+from incident_commander.platforms.aws.telemetry.console import log_group_link, statistics_link
+from incident_commander.platforms.aws.telemetry.metrics.listing import WantedStatistic
+from incident_commander.platforms.aws.telemetry.metrics.metric_identity import Metric
+from incident_commander.platforms.aws.telemetry.metrics.statistics import definition_for
 
-from ..agents.shop import CALM, NOW, SEARCH, deploy
+from ..fixes.agents.shop import CALM, NOW, SEARCH, deploy
 
 SEEN = CALM.case().observations
 HOUR = Window(start=NOW - timedelta(hours=1), end=NOW)

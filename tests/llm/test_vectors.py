@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from incident_commander.reasoning.vectors import LOCAL_DIMENSIONS, hashed
+from incident_commander.llm.retrieval.vectors import LOCAL_DIMENSIONS, hashed
 
 TEXTS = (
     "connection pool of orders-db exhausted, checkout times out",

@@ -9,17 +9,17 @@ from email.utils import format_datetime
 
 import pytest
 
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.settings import Settings
-from incident_commander.reasoning import retries
-from incident_commander.reasoning.ai_services import AiSettings
-from incident_commander.reasoning.chat import ANSWER, ToolUse, Turn, TurnRequest
-from incident_commander.reasoning.endpoints.context_size import ContextSize
-from incident_commander.reasoning.endpoints.dialect import Dialect
-from incident_commander.reasoning.endpoints.endpoint import endpoint_of
-from incident_commander.reasoning.investigation.citations import Section
-from incident_commander.reasoning.investigation.investigator import Investigator
-from incident_commander.reasoning.investigation.transcript import AnsweredQuestion
+from incident_commander.core.base import utc_now
+from incident_commander.core.settings import Settings
+from incident_commander.llm.ai_services import AiSettings
+from incident_commander.llm.chat import ANSWER, ToolUse, Turn, TurnRequest
+from incident_commander.llm.endpoints import retries
+from incident_commander.llm.endpoints.context_size import ContextSize
+from incident_commander.llm.endpoints.dialect import Dialect
+from incident_commander.llm.endpoints.endpoint import endpoint_of
+from incident_commander.llm.investigation.citations import Section
+from incident_commander.llm.investigation.investigator import Investigator
+from incident_commander.llm.investigation.transcript import AnsweredQuestion
 
 from .endpoints import ASKED, services_of, turn
 from .incident import OVERVIEW, TELEMETRY_TOOLS

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from starlette.types import Receive, Scope, Send
 
-from incident_commander.composition import build, running
-from incident_commander.domain.settings import Settings
+from incident_commander.core.settings import Settings
+from incident_commander.server.composition import build, running
 
 from .. import http_client
 from ..forked import ForkedGroup

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from .. import http_client
-from ..paging.schedules.teams import event, ics
+from ..oncall.schedules.teams import event, ics
 from ..running import ProcessGroup, free_port, require_program
 
 RECORDING = Path(__file__).with_name("radicale.json")

@@ -39,7 +39,7 @@ def secure_doors(folder: Path) -> Iterator[SecureDoors]:
         "granian",
         *("--interface", "asgi", "--host", "127.0.0.1", "--port", str(port), "--log-level", "warning"),
         *("--ssl-certificate", certificate, "--ssl-keyfile", key),
-        "tests.api.doors:application",
+        "tests.web.api.doors:application",
     ]
     env = {**os.environ, "IC_DATA_DIR": str(folder / "data")}
     doors = SecureDoors(f"https://127.0.0.1:{port}", ssl.create_default_context(cafile=certificate))

@@ -12,8 +12,8 @@ from uuid import uuid4
 import httpx
 from pydantic import SecretStr
 
-from incident_commander.access.slack_signature import sign
-from incident_commander.domain.base import JsonObject
+from incident_commander.core.access.slack_signature import sign
+from incident_commander.core.base import JsonObject
 
 from ..http_server import QuietHandler, http_server
 from .receiver import JSON

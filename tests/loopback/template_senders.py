@@ -19,7 +19,7 @@ from pathlib import Path
 from ..http_server import QuietHandler, http_server
 
 PAGES = Path(__file__).parents[2] / "docs" / "integrations"
-RECORDING = Path(__file__).parents[1] / "api" / "template_recordings.json"
+RECORDING = Path(__file__).parents[1] / "web/api/alerts/template_recordings.json"
 ODD_TEXT = 'The "spool" of C:\\print costs $5 & is 97 % full\nSecond line, größer'
 _ADDRESS = "https://incidents.example.com"
 

@@ -8,21 +8,21 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.agents.postmortem import plain
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.settings import BadSettings, Settings
-from incident_commander.paging.channels.trackers import tracker_of
-from incident_commander.response.people import action_items as module
-from incident_commander.response.people.action_items import ActionItem, ActionItems, action_items
-from incident_commander.response.stage_context import load_record
-from incident_commander.store import Database
-from incident_commander.store.manual_changes import NotPossible, append
+from incident_commander.core.base import IncidentId
+from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.incidents.people import action_items as module
+from incident_commander.incidents.people.action_items import ActionItem, ActionItems, action_items
+from incident_commander.incidents.postmortem import plain
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.oncall.channels.trackers import tracker_of
 
-from ..api.acting import ACTING
-from ..api.operations import MockedOperations
-from ..api.served import api_over, client_of
-from ..store.databases import incident, opened
+from ..core.store.databases import incident, opened
 from ..telemetry.json_server import JsonServer, Reply, Request, json_server
+from ..web.api.acting import ACTING
+from ..web.api.operations import MockedOperations
+from ..web.api.served import api_over, client_of
 
 ONE = IncidentId("inc-1")
 TEXT = "Ask @ana why <b>a & b</b> has ``` and {noformat}"

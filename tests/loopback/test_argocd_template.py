@@ -6,8 +6,8 @@ import subprocess
 import pytest
 import yaml
 
-from ..api.test_deployments import application, argo, argo_template
 from ..running import REPOSITORY
+from ..web.api.alerts.test_deployments import application, argo, argo_template
 
 HELM = REPOSITORY / ".data/servers/helm/bin/helm"
 

@@ -3,13 +3,13 @@
 import httpx
 import pytest
 
-from incident_commander.paging.channels import Channel, Message
-from incident_commander.paging.channels.answers import Refusal
-from incident_commander.paging.personal.providers import MailServer
-from incident_commander.paging.personal.templates import Template
+from incident_commander.oncall.channels import Channel, Message
+from incident_commander.oncall.channels.answers import Refusal
+from incident_commander.oncall.personal.providers import MailServer
+from incident_commander.oncall.personal.templates import Template
 
 from .. import http_client
-from ..paging.test_delivery import acknowledgeable, with_ana
+from ..oncall.test_delivery import acknowledgeable, with_ana
 from ..running import REPOSITORY, ProcessGroup, free_port
 
 pytestmark = [pytest.mark.full, pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")]

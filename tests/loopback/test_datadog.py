@@ -11,11 +11,11 @@ import httpx
 import numpy as np
 import pytest
 
-from incident_commander.api.incidents import Timeline
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.telemetry import FloatArray, MetricSeries, Window
-from incident_commander.sandbox.signals.logs import lines
-from incident_commander.sandbox.world import DAY_SECONDS, World
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.telemetry import FloatArray, MetricSeries, Window
+from incident_commander.demo.simulator.signals.logs import lines
+from incident_commander.demo.simulator.world import DAY_SECONDS, World
+from incident_commander.web.api.incidents.routes import Timeline
 
 from .. import http_client
 from ..running import wait_until

@@ -7,10 +7,10 @@ from urllib.parse import urlencode
 
 import pytest
 
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import Incomplete, Suspect, Window
-from incident_commander.ingest.identity import service
+from incident_commander.alerts.naming.identity import service
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Incomplete, Suspect, Window
 
 from ..telemetry.prometheus.past import source_at
 from .dotted_servers import Pushed, dotted_server

@@ -6,8 +6,8 @@ from typing import get_args
 
 import pytest
 
-from incident_commander.analysis.risks import assess
-from incident_commander.domain.telemetry import Window, from_epoch
+from incident_commander.core.telemetry import Window, from_epoch
+from incident_commander.diagnosis.risks import assess
 
 from ..telemetry.prometheus.past import source_at
 from .dotted_servers import Pushed, ServerKind, dotted_server

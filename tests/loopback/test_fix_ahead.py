@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.incident import Incident
+from incident_commander.core.incident import Incident
 
 from .. import http_client
 from ..running import REPOSITORY, ProcessGroup, free_port, wait_until

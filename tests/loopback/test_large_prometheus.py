@@ -4,7 +4,8 @@ import pytest
 
 from incident_commander.telemetry import json_api
 from incident_commander.telemetry.http_answers import answer_to
-from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource, inventory, survey
+from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
+from incident_commander.telemetry.prometheus.services import inventory, survey
 
 from .fleet import fleet, own_metric, scraped
 

@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.reasoning.endpoints.check import check_endpoint
+from incident_commander.llm.endpoints.check import check_endpoint
 
 from .. import http_client
-from ..reasoning.conftest import database  # noqa: F401 - a fixture
-from ..reasoning.endpoints import ASKED, services_of, turn
-from ..reasoning.incident import OVERVIEW, TELEMETRY_TOOLS
-from ..reasoning.model_server import ModelServer
+from ..llm.conftest import database  # noqa: F401 - a fixture
+from ..llm.endpoints import ASKED, services_of, turn
+from ..llm.incident import OVERVIEW, TELEMETRY_TOOLS
+from ..llm.model_server import ModelServer
 from ..running import REPOSITORY, ProcessGroup, free_port
 
 pytestmark = pytest.mark.full

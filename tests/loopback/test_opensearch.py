@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import httpx
 import pytest
 
-from incident_commander.domain.telemetry import Incomplete
+from incident_commander.core.telemetry import Incomplete
 
 from ..telemetry.opensearch import test_collectors
 from ..telemetry.opensearch.collectors import COLLECTORS, NOW, PROBLEMS, ROUTINE, documents

@@ -8,8 +8,8 @@ import httpx
 import pagerduty
 import pytest
 
-from incident_commander.api.incidents import IncidentDetail, IncidentPage, Timeline
-from incident_commander.domain.incident import Incident
+from incident_commander.core.incident import Incident
+from incident_commander.web.api.incidents.routes import IncidentDetail, IncidentPage, Timeline
 
 from .. import http_client
 from ..running import wait_until

@@ -10,15 +10,15 @@ import httpx
 import numpy as np
 import pytest
 
-from incident_commander.api.incidents import IncidentPage, Timeline
-from incident_commander.domain.event import Event, EventKind
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.telemetry import Change, MetricSeries, Window
-from incident_commander.sandbox.scenarios import draw, scenario_named
-from incident_commander.sandbox.topology import load_company
-from incident_commander.sandbox.world import DAY_SECONDS, HISTORY_SECONDS, World
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.incident import Incident
+from incident_commander.core.telemetry import Change, MetricSeries, Window
+from incident_commander.demo.simulator.scenarios import draw, scenario_named
+from incident_commander.demo.simulator.topology import load_company
+from incident_commander.demo.simulator.world import DAY_SECONDS, HISTORY_SECONDS, World
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
+from incident_commander.web.api.incidents.routes import IncidentPage, Timeline
 
 from .. import http_client
 from ..running import wait_until

@@ -9,7 +9,7 @@ from urllib.parse import quote
 
 import pytest
 
-from ..paging.schedules.test_reading import doctor
+from ..oncall.schedules.test_reading import doctor
 from ..telemetry.json_server import Reply, Request, json_server
 from .radicale import LOGIN, PATHS, RECORDING, Radicale, radicale
 

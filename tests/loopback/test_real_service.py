@@ -18,9 +18,9 @@ from pathlib import Path
 import pytest
 from pydantic import JsonValue
 
-from incident_commander.api.incidents import IncidentPage, Timeline
-from incident_commander.domain.event import Event
-from incident_commander.domain.incident import Incident
+from incident_commander.core.event import Event
+from incident_commander.core.incident import Incident
+from incident_commander.web.api.incidents.routes import IncidentPage, Timeline
 
 from .. import http_client
 from ..http_server import QuietHandler, http_server

@@ -13,8 +13,8 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from incident_commander.analysis.risks import assess
-from incident_commander.domain.telemetry import Window
+from incident_commander.core.telemetry import Window
+from incident_commander.diagnosis.risks import assess
 
 from ..postgres import postgres_server
 from ..running import free_port, require_program

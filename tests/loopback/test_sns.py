@@ -13,11 +13,11 @@ import boto3  # type: ignore[import-untyped]
 import pytest
 from pydantic import JsonValue
 
-from incident_commander.ingest import alertmanager_configuration
+from incident_commander.alerts import alertmanager_configuration
 
 from .. import http_client
-from ..ingest.alarms import message
-from ..ingest.sns_sender import stamp
+from ..alerts.alarms import message
+from ..alerts.sources.sns_sender import stamp
 from ..running import ProcessGroup, free_port, require_program, wait_until
 from .amazon import amazon
 from .installation import installation

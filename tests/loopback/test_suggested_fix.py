@@ -5,12 +5,12 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.api.incidents import IncidentPage
-from incident_commander.domain.model_investigation import ModelInvestigation, model_investigations_in
+from incident_commander.core.llm.investigation import ModelInvestigation, model_investigations_in
+from incident_commander.web.api.incidents.routes import IncidentPage
 
 from .. import http_client
-from ..reasoning.model_server import hanging, model_server
-from ..reasoning.scripted import Sent, answer, undecided
+from ..llm.model_server import hanging, model_server
+from ..llm.scripted import Sent, answer, undecided
 from ..running import free_port, wait_until
 from .installation import installation, processes
 from .monitoring import Rule, alertmanager, prometheus

@@ -6,8 +6,8 @@ from dataclasses import dataclass, replace
 import httpx
 import pytest
 
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import Incomplete, Suspect
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Incomplete, Suspect
 
 from ..running import ProcessGroup, free_port, require_program
 from ..telemetry.prometheus import test_discovery, test_metrics, test_model_queries, test_naming

@@ -3,7 +3,7 @@ import warnings
 import pytest
 from apprise import Apprise
 
-from ..response.conftest import new_home as new_home
+from ..incidents.conftest import new_home as new_home
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -3,18 +3,18 @@
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
-from incident_commander.domain.alert import SEVERITIES, Alert, AlertStatus, Severity
-from incident_commander.domain.base import Digest, Fingerprint, IncidentId, JsonObject, ServiceName
-from incident_commander.domain.event import Event, EventKind
-from incident_commander.domain.findings import Diagnosis, FaultKind, Hypothesis
-from incident_commander.domain.incident import Incident, IncidentStatus
-from incident_commander.domain.notification import NotifiedState
-from incident_commander.domain.plan import Action, ApprovalRequest, Plan
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.paging.decisions.history import History
-from incident_commander.paging.decisions.updates import decide
-from incident_commander.paging.incident_text import body_of, subject_of
-from incident_commander.store.paging import Fact
+from incident_commander.core.alert import SEVERITIES, Alert, AlertStatus, Severity
+from incident_commander.core.base import Digest, Fingerprint, IncidentId, JsonObject, ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind, Hypothesis
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.fixes.plan import Action, ApprovalRequest, Plan
+from incident_commander.core.incident import Incident, IncidentStatus
+from incident_commander.core.oncall.notification import NotifiedState
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store.repositories.paging import Fact
+from incident_commander.oncall.decisions.history import History
+from incident_commander.oncall.decisions.updates import decide
+from incident_commander.oncall.incident_text import body_of, subject_of
 
 BEGAN = datetime(2026, 12, 18, 3, 11, tzinfo=UTC)
 CHECKOUT, ORDERS = ServiceName("checkout"), ServiceName("orders")

@@ -8,31 +8,31 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from unittest.mock import AsyncMock, patch
 
-from incident_commander.access.rights import Rights
-from incident_commander.domain.alert import DECLARED_BY, DECLARED_SOURCE, Alert
-from incident_commander.domain.base import Fingerprint
-from incident_commander.domain.message_text import MessageText
-from incident_commander.ingest import Intake, merge, split
-from incident_commander.paging.channels import Channel, Message, channels_of
-from incident_commander.paging.decisions.teams import Responder, share_of
-from incident_commander.paging.on_call.roster import OnCall
-from incident_commander.paging.routes.directory import Account
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.paging.routes.routing_file import load_routing
-from incident_commander.paging.service import Notifications
-from incident_commander.paging.silences import IncidentSilenceAsked, SilenceAsked, set_silence, silence_incident
-from incident_commander.response.assignment import acknowledge, hand_over, release, take
-from incident_commander.response.manual import ManualControl
-from incident_commander.response.people.edits import snooze
-from incident_commander.response.people.requests import SnoozeAsked
-from incident_commander.response.responders import ResponderAsked, add_responder
-from incident_commander.store import Database
-from incident_commander.store.manual_changes import append
-from incident_commander.store.responders import requests_of
+from incident_commander.alerts import Intake, merge, split
+from incident_commander.core.access.rights import Rights
+from incident_commander.core.alert import DECLARED_BY, DECLARED_SOURCE, Alert
+from incident_commander.core.base import Fingerprint
+from incident_commander.core.oncall.message_text import MessageText
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.responders import requests_of
+from incident_commander.incidents.people.assignment import acknowledge, hand_over, release, take
+from incident_commander.incidents.people.edits import snooze
+from incident_commander.incidents.people.manual import ManualControl
+from incident_commander.incidents.people.requests import SnoozeAsked
+from incident_commander.incidents.people.responders import ResponderAsked, add_responder
+from incident_commander.oncall.channels import Channel, Message, channels_of
+from incident_commander.oncall.decisions.teams import Responder, share_of
+from incident_commander.oncall.duty.roster import OnCall
+from incident_commander.oncall.routes.directory import Account
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.routes.routing_file import load_routing
+from incident_commander.oncall.service import Notifications
+from incident_commander.oncall.silences import IncidentSilenceAsked, SilenceAsked, set_silence, silence_incident
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
-from ..ingest.worlds import SetClock, Worlds
-from ..store.databases import sqlite_home
+from ..alerts.worlds import SetClock, Worlds
+from ..core.store.databases import sqlite_home
 
 MONDAY_NOON = datetime(2080, 1, 1, 12, tzinfo=UTC)
 """In the future, because requests are checked against the real clock."""

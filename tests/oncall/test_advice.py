@@ -2,11 +2,11 @@
 
 import pytest
 
-from incident_commander.domain.plan import ApprovalAnswer, Authorisation
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.paging.incident_text import next_step, subject_of
+from incident_commander.core.fixes.plan import ApprovalAnswer, Authorisation
+from incident_commander.core.record import IncidentRecord
+from incident_commander.oncall.incident_text import next_step, subject_of
 
-from ..ui import story
+from ..web.ui import story
 from .outage import ORDERS, SCALE, Outage, at, diagnosis
 
 FIX = "Scale out checkout (by a factor of 2)"

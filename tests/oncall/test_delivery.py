@@ -7,11 +7,11 @@ from itertools import pairwise
 import pytest
 from apprise.plugins.pushover import NotifyPushover
 
-from incident_commander.paging.channels import Channel, channel
-from incident_commander.paging.delivery.batch import message_of
-from incident_commander.paging.delivery.publishing import of_installation
-from incident_commander.paging.pager_testing import TooManyTests
-from incident_commander.store import Outbox
+from incident_commander.core.store import Outbox
+from incident_commander.oncall.channels import Channel, channel
+from incident_commander.oncall.delivery.batch import message_of
+from incident_commander.oncall.delivery.publishing import of_installation
+from incident_commander.oncall.pager_testing import TooManyTests
 
 from ..telemetry.json_server import Reply, json_server
 from .team import MONDAY_NOON, Team, team

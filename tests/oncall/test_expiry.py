@@ -4,10 +4,10 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.ingest import parse_generic
-from incident_commander.response.ending import how_it_ended
-from incident_commander.response.expiry import Expiry
+from incident_commander.alerts import parse_generic
+from incident_commander.core.record import IncidentRecord
+from incident_commander.incidents.ending import how_it_ended
+from incident_commander.incidents.expiry import Expiry
 
 from ..trial_mode import set_trial_mode
 from .team import Team, team
@@ -113,8 +113,8 @@ async def test_switching_the_setting_off_also_spares_alerts_that_are_firing(tmp_
 
 
 async def test_more_alerts_expire_than_one_transaction_takes(tmp_path, monkeypatch):
-    monkeypatch.setattr("incident_commander.response.expiry.ALERTS_PER_TRANSACTION", 3)
-    monkeypatch.setattr("incident_commander.response.expiry.INCIDENTS_PER_TRANSACTION", 2)
+    monkeypatch.setattr("incident_commander.incidents.expiry.ALERTS_PER_TRANSACTION", 3)
+    monkeypatch.setattr("incident_commander.incidents.expiry.INCIDENTS_PER_TRANSACTION", 2)
     async with team(tmp_path, None, kind=Expiring) as shop:
         services = ["seats"] * 7 + ["lifts", "doors", "tills"]
         await shop.report({"alerts": [{**BACKUP, "id": at, "service": name} for at, name in enumerate(services)]})

@@ -2,7 +2,7 @@
 
 from pydantic import SecretStr
 
-from incident_commander.paging.heartbeat import Heartbeat
+from incident_commander.oncall.heartbeat import Heartbeat
 
 from ..telemetry.json_server import Reply, json_server
 from .team import team

@@ -8,16 +8,16 @@ import httpx
 import pytest
 from apprise import Apprise
 
-from incident_commander.api import ApiServices, build_api
-from incident_commander.paging.channels.message import fitted
-from incident_commander.paging.routes.routing_file import load_routing
-from incident_commander.response.assignment import hand_over
-from incident_commander.response.responders import ResponderAsked, add_responder
+from incident_commander.incidents.people.assignment import hand_over
+from incident_commander.incidents.people.responders import ResponderAsked, add_responder
+from incident_commander.oncall.channels.message import fitted
+from incident_commander.oncall.routes.routing_file import load_routing
+from incident_commander.web.api import ApiServices, build_api
 
-from ..api.acting import ACTING, authenticator
-from ..api.operations import MockedOperations
 from ..conclusions import HOST, TITLE, UNMONITORED, WORDS, cause, conclude, diagnose, has_model_text
-from ..ui import story
+from ..web.api.acting import ACTING, authenticator
+from ..web.api.operations import MockedOperations
+from ..web.ui import story
 from .team import team
 
 ROUTES = '[[routes]]\nnotify = ["ana", "chat"]\nthen = "ben"\ntake_within_minutes = 1\n'

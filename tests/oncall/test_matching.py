@@ -7,15 +7,15 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from pydantic import ValidationError
 
-from incident_commander.domain.manual import Silence
-from incident_commander.domain.matchers import LabelMatcher, expression, parse_matchers
-from incident_commander.ingest import parse_alertmanager
-from incident_commander.paging.health import notification_rows
-from incident_commander.paging.matching import RouteCriteria
-from incident_commander.paging.routes.routing_file import Route, RoutingError, load_routing
-from incident_commander.paging.silenced import covers, silence_warning
-from incident_commander.paging.silences import BadPattern, SilencedAlerts, is_silenced
-from incident_commander.views.pages.silence_preview import preview
+from incident_commander.alerts import parse_alertmanager
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.oncall.matchers import LabelMatcher, expression, parse_matchers
+from incident_commander.oncall.health import notification_rows
+from incident_commander.oncall.matching import RouteCriteria
+from incident_commander.oncall.routes.routing_file import Route, RoutingError, load_routing
+from incident_commander.oncall.silenced import covers, silence_warning
+from incident_commander.oncall.silences import BadPattern, SilencedAlerts, is_silenced
+from incident_commander.web.views.pages.silence_preview import preview
 
 from .team import MONDAY_NOON, PEOPLE, team
 

@@ -1,11 +1,11 @@
 """A message says what is broken, since when, for whom, why, what was done and what is needed, and leads there."""
 
-from incident_commander.domain.findings import Location
-from incident_commander.domain.notification import Delivery, Notification
-from incident_commander.domain.plan import Receipt
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.telemetry import Gap
-from incident_commander.paging.delivery.batch import message_of
+from incident_commander.core.diagnosis.findings import Location
+from incident_commander.core.fixes.plan import Receipt
+from incident_commander.core.oncall.notification import Delivery, Notification
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import Gap
+from incident_commander.oncall.delivery.batch import message_of
 
 from .outage import CHECKOUT, ORDERS, PAGE, SCALE, Outage, alert, at, diagnosis
 

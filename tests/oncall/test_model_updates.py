@@ -1,9 +1,9 @@
 """A model's conclusion is sent once, as an update, to those who were paged. It never changes who is paged or when."""
 
-from incident_commander.domain.findings import Diagnosis
+from incident_commander.core.diagnosis.findings import Diagnosis
 
 from ..conclusions import QUOTED, TITLE, UNMONITORED, WORDS, cause, conclude, diagnose, has_model_text
-from ..ui import story
+from ..web.ui import story
 from .team import team
 from .test_paging import ANA, BEN, CHAIN, CY, DATABASES, STEPS
 

@@ -15,25 +15,25 @@ from apprise.plugins.pagerduty import PAGERDUTY_API_LOOKUP
 from fastapi import FastAPI
 from pydantic import SecretStr
 
-from incident_commander.api.pagerduty_webhook import pagerduty_webhook_router
-from incident_commander.api.problems import map_errors
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.incident import Incident
-from incident_commander.ingest import Intake, parse_alertmanager
-from incident_commander.paging.channels import channels_of
-from incident_commander.paging.channels.pagerduty import alert_keys
-from incident_commander.paging.decisions.watcher import Watcher
-from incident_commander.paging.delivery import attempts, pacing
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.response.assignment import take
-from incident_commander.response.manual import ManualControl
-from incident_commander.response.people.pagerduty import PagerDutyWebhooks
-from incident_commander.store import Database
+from incident_commander.alerts import Intake, parse_alertmanager
+from incident_commander.core.base import IncidentId
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Database
+from incident_commander.incidents.people.assignment import take
+from incident_commander.incidents.people.manual import ManualControl
+from incident_commander.incidents.people.pagerduty import PagerDutyWebhooks
+from incident_commander.oncall.channels import channels_of
+from incident_commander.oncall.channels.pagerduty import alert_keys
+from incident_commander.oncall.decisions.watcher import Watcher
+from incident_commander.oncall.delivery import attempts, pacing
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.web.api.pagerduty_webhook import pagerduty_webhook_router
+from incident_commander.web.api.problems import map_errors
 
-from ..api.served import assert_refused, client_of
-from ..ingest.worlds import Worlds
-from ..store.databases import incident, opened
+from ..alerts.worlds import Worlds
+from ..core.store.databases import incident, opened
 from ..telemetry.json_server import JsonServer, Reply, json_server
+from ..web.api.served import assert_refused, client_of
 from .outage import diagnosis
 from .test_service import breaks, happened, notifying, until
 

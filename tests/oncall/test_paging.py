@@ -6,10 +6,10 @@ from itertools import pairwise
 
 import pytest
 
-from incident_commander.paging.silences import IncidentSilenceAsked, silence_incident
-from incident_commander.response.assignment import take
-from incident_commander.response.people import edits
-from incident_commander.response.people.requests import EditAsked, SnoozeAsked
+from incident_commander.incidents.people import edits
+from incident_commander.incidents.people.assignment import take
+from incident_commander.incidents.people.requests import EditAsked, SnoozeAsked
+from incident_commander.oncall.silences import IncidentSilenceAsked, silence_incident
 
 from .team import PEOPLE, team
 

@@ -7,16 +7,16 @@ import jwt
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from incident_commander.access.accounts import Accounts
-from incident_commander.domain.event import INSTALLATION
-from incident_commander.domain.settings import Settings
-from incident_commander.paging.channels import BadChannel, Message
-from incident_commander.paging.channels.web_push import Subscription
-from incident_commander.paging.pager_testing import TooManyTests
-from incident_commander.paging.personal.service import LastChannel, PersonalChannels
-from incident_commander.paging.personal.templates import Template
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.paging.routes.routing_file import load_routing
+from incident_commander.core.access.accounts import Accounts
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.settings import Settings
+from incident_commander.oncall.channels import BadChannel, Message
+from incident_commander.oncall.channels.web_push import Subscription
+from incident_commander.oncall.pager_testing import TooManyTests
+from incident_commander.oncall.personal.service import LastChannel, PersonalChannels
+from incident_commander.oncall.personal.templates import Template
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.routes.routing_file import load_routing
 
 from .push_service import PushService, push_service
 from .team import team

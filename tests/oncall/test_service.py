@@ -10,18 +10,18 @@ import pytest
 from pydantic import JsonValue
 from sqlalchemy.exc import OperationalError
 
-from incident_commander.domain.alert import Severity
-from incident_commander.domain.base import IncidentId, JsonObject, RunId
-from incident_commander.domain.event import EventKind, NewEvent, Update
-from incident_commander.domain.notification import Notification
-from incident_commander.paging.channels import channels_of
-from incident_commander.paging.decisions.watcher import Watcher
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.paging.service import Notifications
-from incident_commander.store import Database, Outbox
+from incident_commander.core.alert import Severity
+from incident_commander.core.base import IncidentId, JsonObject, RunId
+from incident_commander.core.event import EventKind, NewEvent, Update
+from incident_commander.core.oncall.notification import Notification
+from incident_commander.core.store import Database, Outbox
+from incident_commander.oncall.channels import channels_of
+from incident_commander.oncall.decisions.watcher import Watcher
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.service import Notifications
 
+from ..core.store.databases import Home, alert, incident, opened
 from ..loopback.receiver import Receiver, receiving
-from ..store.databases import Home, alert, incident, opened
 from .outage import diagnosis
 
 # Apprise loads all of its plugins at once, and one of them uses a module that Python 3.11 deprecates.
@@ -171,7 +171,7 @@ async def test_a_failure_of_the_database_ends_no_notifications(
         return await waiting(self)
 
     monkeypatch.setattr(Outbox, "waiting", fails_once)
-    monkeypatch.setattr("incident_commander.paging.service.RESTART_SECONDS", 0)
+    monkeypatch.setattr("incident_commander.oncall.service.RESTART_SECONDS", 0)
     async with opened(tmp_path) as database, notifying(database, f"{receiver.url}/"):
         await breaks(database, "inc-1")
         await told(database, "inc-1")

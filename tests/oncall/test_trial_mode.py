@@ -6,16 +6,16 @@ from unittest.mock import Mock
 
 import pytest
 
-from incident_commander.domain.alert import DECLARED_SOURCE
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.paging.decisions.upcoming import upcoming_page
-from incident_commander.paging.trial_mode.switch import BadEnd, TrialModeSwitch
-from incident_commander.views.pages.reading import Pages
-from incident_commander.views.timeline import timeline_rows
-from incident_commander.views.trial_mode import withheld_rows
+from incident_commander.core.alert import DECLARED_SOURCE
+from incident_commander.core.record import IncidentRecord
+from incident_commander.oncall.decisions.upcoming import upcoming_page
+from incident_commander.oncall.trial_mode.switch import BadEnd, TrialModeSwitch
+from incident_commander.web.views.incident.timeline import timeline_rows
+from incident_commander.web.views.pages.loading import Pages
+from incident_commander.web.views.trial_mode import withheld_rows
 
-from ..api.operations import MockedOperations
 from ..trial_mode import set_trial_mode
+from ..web.api.operations import MockedOperations
 from .team import PEOPLE, team
 
 ROUTES = """

@@ -9,7 +9,7 @@ from uuid import uuid4
 
 import pytest
 
-from incident_commander.domain.settings import Settings
+from incident_commander.core.settings import Settings
 
 from ..running import REPOSITORY
 

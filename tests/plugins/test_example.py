@@ -12,18 +12,18 @@ from dataclasses import replace
 import httpx
 import pytest
 
-from incident_commander.actions.gate import Stopped, Unauthorised, Uncertified
-from incident_commander.actions.policy import DenyAll
-from incident_commander.connections import executor_of
-from incident_commander.domain.ports import ActionFailed
+from incident_commander.core.ports import ActionFailed
+from incident_commander.fixes.policy.gate import Stopped, Unauthorised, Uncertified
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.server.connections import executor_of
 
 from .. import http_client
-from ..actions import sites
-from ..response.people import test_orders as orders
-from ..response.scripted import CATALOGUE, SCALED, scripted_incident
-from ..response.serving import commander, handed_over
+from ..core.store.databases import sqlite_home
+from ..fixes import sites
+from ..incidents.people import test_orders as orders
+from ..incidents.scripted import CATALOGUE, SCALED, scripted_incident
+from ..incidents.serving import commander, handed_over
 from ..running import REPOSITORY, ProcessGroup
-from ..store.databases import sqlite_home
 from .conftest import EXAMPLE, WEBHOOK
 
 SECRET = "a-long-secret-of-the-sender-0123456789"

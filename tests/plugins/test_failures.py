@@ -9,16 +9,14 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from incident_commander.actions import plugins as executors
-from incident_commander.analysis.root_cause import plugin_rules
-from incident_commander.analysis.root_cause.pipeline import analyse
-from incident_commander.api import ApiServices, build_api
-from incident_commander.connections import executor_of, sources_of
-from incident_commander.domain.ports import ActionFailed, OutcomeUnknown, SourceUnavailable
-from incident_commander.extensions.status import plugin_rows
-from incident_commander.ingest import Intake
-from incident_commander.ingest.limits import MAX_ALERTS, MAX_LABELS
-from incident_commander.ingest.sources import plugins as endpoints
+from incident_commander.alerts import Intake
+from incident_commander.alerts.parsing.limits import MAX_ALERTS, MAX_LABELS
+from incident_commander.alerts.sources import plugins as endpoints
+from incident_commander.core.extensions.status import plugin_rows
+from incident_commander.core.ports import ActionFailed, OutcomeUnknown, SourceUnavailable
+from incident_commander.diagnosis.root_cause import plugin_rules
+from incident_commander.diagnosis.root_cause.pipeline import analyse
+from incident_commander.fixes import plugins as executors
 from incident_commander.plugins import (
     ActionExecutor,
     AlertSource,
@@ -33,16 +31,18 @@ from incident_commander.plugins import (
     Window,
     testing,
 )
+from incident_commander.server.connections import executor_of, sources_of
 from incident_commander.telemetry import plugins as readers
 from incident_commander.telemetry.unconfigured import NoTelemetry
+from incident_commander.web.api import ApiServices, build_api
 
-from ..api.acting import authenticator
-from ..api.operations import MockedOperations
-from ..api.served import client_of
-from ..ingest.worlds import Worlds
-from ..response.scripted import CATALOGUE, SCALED, StillClock
+from ..alerts.worlds import Worlds
+from ..core.store.databases import opened
+from ..incidents.scripted import CATALOGUE, SCALED, StillClock
 from ..running import wait_until
-from ..store.databases import opened
+from ..web.api.acting import authenticator
+from ..web.api.operations import MockedOperations
+from ..web.api.served import client_of
 
 NOW = datetime(2026, 3, 1, tzinfo=UTC)
 WINDOW = Window(start=NOW - timedelta(hours=1), end=NOW)

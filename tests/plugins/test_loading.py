@@ -9,11 +9,11 @@ import pytest
 from typer.testing import CliRunner
 
 from incident_commander import plugins
-from incident_commander.cli import command_line
-from incident_commander.composition import build
-from incident_commander.extensions import entry_points, loading
-from incident_commander.extensions.status import plugin_rows
+from incident_commander.core.extensions import entry_points, loading
+from incident_commander.core.extensions.status import plugin_rows
 from incident_commander.plugins import ActionExecutor, AlertSource, TelemetrySource, testing
+from incident_commander.server.cli import command_line
+from incident_commander.server.composition import build
 
 from ..running import REPOSITORY
 
@@ -102,10 +102,10 @@ def test_built_in_entry_points_need_no_metadata_and_import_no_cloud_client(tmp_p
 import importlib.metadata, sys
 import fastapi  # it looks up the version of a library when it is imported
 importlib.metadata.Distribution.discover = classmethod(lambda cls, **context: iter(()))
-from incident_commander.analysis.root_cause.registry import LEAD_RULES, load_rules
-from incident_commander.composition import build
-from incident_commander.domain.settings import Settings
-from incident_commander.ingest.sources import ENDPOINTS
+from incident_commander.diagnosis.root_cause.registry import LEAD_RULES, load_rules
+from incident_commander.server.composition import build
+from incident_commander.core.settings import Settings
+from incident_commander.alerts.sources import ENDPOINTS
 build(Settings())
 load_rules()
 print(len(ENDPOINTS), "cache_misses" in LEAD_RULES, sys.modules.keys() & {"boto3", "kubernetes"})

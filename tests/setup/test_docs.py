@@ -6,22 +6,22 @@ from datetime import UTC, datetime
 from decimal import Decimal
 from pathlib import Path
 
-from incident_commander.actions.aws import load_resources
-from incident_commander.actions.policy_file import load_policy
-from incident_commander.consensus.faults import FAULT_KINDS
-from incident_commander.consensus.rule import rule
-from incident_commander.domain.permission import policy_document
-from incident_commander.ingest import alertmanager_configuration
-from incident_commander.ingest.sources.aws_changes import WITHOUT_DATA_EVENTS, change_kinds
-from incident_commander.ingest.sources.eventbridge import ALARMS
-from incident_commander.paging.routes.routing_file import load_routing
-from incident_commander.reasoning.costs.prices import load_prices
-from incident_commander.reasoning.models import load_models
-from incident_commander.reasoning.services import load_services
-from incident_commander.telemetry.aws import load_readings
-from incident_commander.telemetry.aws.permissions import READING, READING_APIS
-from incident_commander.telemetry.aws.place import iam_action
-from incident_commander.telemetry.aws.resource_types import all_reads
+from incident_commander.alerts import alertmanager_configuration
+from incident_commander.alerts.sources.aws_changes import WITHOUT_DATA_EVENTS, change_kinds
+from incident_commander.alerts.sources.eventbridge import ALARMS
+from incident_commander.core.aws.permission import policy_document
+from incident_commander.fixes.consensus.faults import FAULT_KINDS
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.policy.policy_file import load_policy
+from incident_commander.llm.costs.prices import load_prices
+from incident_commander.llm.models import load_models
+from incident_commander.llm.services import load_services
+from incident_commander.oncall.routes.routing_file import load_routing
+from incident_commander.platforms.aws.actions import load_resources
+from incident_commander.platforms.aws.resource_types import all_reads
+from incident_commander.platforms.aws.telemetry import load_readings
+from incident_commander.platforms.aws.telemetry.permissions import READING, READING_APIS
+from incident_commander.platforms.aws.telemetry.place import iam_action
 from incident_commander.telemetry.prometheus import load_queries
 from incident_commander.telemetry.topology_file import TopologyFile
 
@@ -87,7 +87,9 @@ def test_the_schedules_shown_are_valid(tmp_path: Path) -> None:
 
 def test_the_permissions_shown_are_those_of_the_calls_that_telemetry_makes() -> None:
     (policy,) = shown("reference/aws-access.md", "json")
-    code = "".join(path.read_text() for path in (REPOSITORY / "incident_commander/telemetry/aws").rglob("*.py"))
+    code = "".join(
+        path.read_text() for path in (REPOSITORY / "incident_commander/platforms/aws/telemetry").rglob("*.py")
+    )
     calls = re.findall(r'"([a-z0-9]+)",\s*"((?:List|Get|Batch|Describe|Start|Stop|Filter|Lookup)[A-Za-z]+)"', code)
     described = (read.call for read in all_reads())
     needed = {iam_action(call) for call in (*map(":".join, calls), *described)} - {"sts:GetCallerIdentity"}

@@ -9,7 +9,7 @@ import tomllib
 import pytest
 import yaml
 
-from incident_commander.domain.settings import Settings
+from incident_commander.core.settings import Settings
 
 from ..running import REPOSITORY
 

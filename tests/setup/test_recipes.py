@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.settings import Settings
+from incident_commander.core.settings import Settings
 
-from ..access.team import team_in
+from ..core.access.team import team_in
 from ..running import REPOSITORY
 
 ALERT = {"name": "Anon", "service": "x", "severity": "critical"}

@@ -80,7 +80,7 @@ def test_the_tests_of_a_lab_system_stay_together():
 def checkout(tmp_path):
     """A copy of `scripts/test` and `.ci/run`, in which every other program only logs that it was called."""
     top = tmp_path / "a check out"
-    for folder in ("scripts", ".ci", ".venv/bin", "tests/__pycache__", "tests/ingest"):
+    for folder in ("scripts", ".ci", ".venv/bin", "tests/__pycache__", "tests/alerts"):
         (top / folder).mkdir(parents=True)
     for script in ("scripts/test", ".ci/run"):
         shutil.copy(REPOSITORY / script, top / script)
@@ -114,7 +114,7 @@ def test_by_default_only_the_quick_suite_runs_and_the_last_line_names_the_others
         ("scripts/test fuzz --part 2/3", "fuzz", False),
         ("scripts/test system --full", "system", True),
         ("scripts/test --full", "quick system integration browser accuracy fuzz", True),
-        ("scripts/test tests/ingest", "quick system integration browser", False),
+        ("scripts/test tests/alerts", "quick system integration browser", False),
         ("scripts/test -k browser", "quick", False),
     ],
 )

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.cli import command_line
-from incident_commander.connections import sources_of
-from incident_commander.domain.settings import Settings
-from incident_commander.domain.telemetry import Window
+from incident_commander.core.settings import Settings
+from incident_commander.core.telemetry import Window
+from incident_commander.server.cli import command_line
+from incident_commander.server.connections import sources_of
 from incident_commander.telemetry.datadog.readings import load_readings
 from incident_commander.telemetry.unconfigured import NoTelemetry
 

@@ -10,8 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import JsonValue
 
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import LogRecord
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import LogRecord
 from incident_commander.telemetry.case_folder.logs import read_logs
 from incident_commander.telemetry.log_parsing.lines import read_line
 from incident_commander.telemetry.log_parsing.search_words import PATTERN

@@ -5,9 +5,9 @@ from datetime import UTC, datetime, timedelta
 import numpy as np
 import pytest
 
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import (
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import (
     Change,
     ChangeKind,
     Gap,

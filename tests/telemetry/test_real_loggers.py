@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.analysis.meaning.errors import kind_of_error
+from incident_commander.diagnosis.meaning.errors import kind_of_error
 
 from .log_files.logs import read
 

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Window
-from incident_commander.store import Database
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import Window
 from incident_commander.telemetry.recorded_changes import RecordedChanges
-from tests.store.databases import NOON, opened, reported_change
+from tests.core.store.databases import NOON, opened, reported_change
 
 HOUR = Window(start=NOON, end=NOON + timedelta(hours=1))
 

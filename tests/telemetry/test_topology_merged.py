@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.connections import sources_of
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.settings import Settings
-from incident_commander.domain.telemetry import Gap, Topology
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.settings import Settings
+from incident_commander.core.telemetry import Gap, Topology
+from incident_commander.server.connections import sources_of
 from incident_commander.telemetry.merging import MergedTopology
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 from incident_commander.telemetry.topology_file import TopologyFile

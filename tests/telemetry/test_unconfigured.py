@@ -6,9 +6,9 @@ from datetime import UTC, datetime
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import LogRecord, Topology, Window
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import LogRecord, Topology, Window
+from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.telemetry.unconfigured import blindfolded, live_environment
 
 WINDOW = Window(start=datetime(2026, 3, 1, tzinfo=UTC), end=datetime(2026, 3, 2, tzinfo=UTC))

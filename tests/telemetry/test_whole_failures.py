@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.analysis.meaning.errors import kind_of_error
-from incident_commander.domain.base import ServiceName
+from incident_commander.core.base import ServiceName
+from incident_commander.diagnosis.meaning.errors import kind_of_error
 from incident_commander.telemetry.case_folder.logs import read_logs
 from incident_commander.telemetry.log_files.entries import entries_of
 from incident_commander.telemetry.log_files.lines import parse

@@ -5,7 +5,8 @@ from datetime import datetime
 
 from pydantic import JsonValue
 
-from ...domain.change import ReportedChange
+from incident_commander.core.change import ReportedChange
+
 from . import argocd, github, gitlab
 from .deployment import Ignored, as_change
 

@@ -9,9 +9,10 @@ from urllib.parse import quote
 
 from pydantic import JsonValue
 
-from ...domain.change import Progress
-from ..bad_alert import shown
-from ..stages import PREVIEW, stage_named
+from incident_commander.core.change import Progress
+
+from ..naming.stages import PREVIEW, stage_named
+from ..parsing.bad_alert import shown
 from .deployment import Deployment, Ignored, text_at, time_at, value_at
 
 NAME = "Argo CD"

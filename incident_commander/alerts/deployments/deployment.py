@@ -7,11 +7,12 @@ from datetime import datetime
 
 from pydantic import JsonValue
 
-from ...domain.base import ServiceName
-from ...domain.change import ChangeSource, Progress, ReportedChange
-from ...domain.telemetry import Change
-from ..bad_alert import BadAlert
-from ..fields import as_text, shorten, starts_or_received
+from incident_commander.core.base import ServiceName
+from incident_commander.core.change import ChangeSource, Progress, ReportedChange
+from incident_commander.core.telemetry import Change
+
+from ..parsing.bad_alert import BadAlert
+from ..parsing.fields import as_text, shorten, starts_or_received
 
 _MOST_CHARACTERS = 1024
 """The maximum length of one field of a deployment."""

@@ -6,9 +6,10 @@ from datetime import datetime, timedelta
 
 from pydantic import JsonValue
 
-from ...domain.change import Progress
-from ..bad_alert import shown
-from ..stages import PREVIEW, PRODUCTION, stage_named
+from incident_commander.core.change import Progress
+
+from ..naming.stages import PREVIEW, PRODUCTION, stage_named
+from ..parsing.bad_alert import shown
 from .deployment import Deployment, Ignored, text_at, time_at, value_at
 
 NAME = "GitHub"

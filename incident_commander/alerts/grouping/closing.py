@@ -3,12 +3,13 @@
 from collections.abc import Sequence
 from datetime import datetime
 
-from ..domain.alert import Alert
-from ..domain.base import Fingerprint, IncidentId
-from ..domain.event import NewEvent
-from ..store import StoredAlert, Unit
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import Fingerprint, IncidentId
+from incident_commander.core.event import NewEvent
+from incident_commander.core.store import StoredAlert, Unit
+
+from ..senders import resolving_sender_of
 from .events import alert_key, alert_payload
-from .senders import resolving_sender_of
 
 _ENDPOINTS_THAT_RESOLVE = frozenset({"alertmanager", "prometheus", "sns", "eventbridge"})
 _TOOLS_THAT_RESOLVE = frozenset({"azure", "opsgenie", "better stack", "pingdom", "uptime-kuma"})

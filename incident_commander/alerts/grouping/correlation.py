@@ -15,13 +15,14 @@ from datetime import UTC, datetime, timedelta
 from math import log2
 from typing import NamedTuple
 
-from ..domain.alert import SEVERITIES
-from ..domain.incident import Incident
-from ..domain.telemetry import Topology
-from ..store import Counts, GroupingDecision, Tie
-from .aws_resources import AwsResources
-from .identity import Identity, are_stages_apart, identity_reading, words_of
-from .known_names import KnownNames, earlier_names
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Counts, GroupingDecision, Tie
+from incident_commander.core.telemetry import Topology
+
+from ..naming.aws_resources import AwsResources
+from ..naming.identity import Identity, are_stages_apart, identity_reading, words_of
+from ..naming.known_names import KnownNames, earlier_names
 from .relations import RELATIONS, Kind, Subject, is_elsewhere, kind_of, name_of, relation_by, value_of
 
 ENOUGH = 4.0

@@ -8,18 +8,19 @@ from functools import cached_property
 
 from cachetools import LRUCache
 
-from ..domain.alert import DECLARED_BY, Alert
-from ..domain.base import IncidentId, JsonObject, RunId
-from ..domain.event import EventKind, NewEvent
-from ..domain.incident import Incident
-from ..domain.ports import Clock
-from ..domain.reason_codes import ReasonCode
-from ..domain.telemetry import Topology
-from ..domain.traits import Traits
-from ..store import EndpointReport, Unit
+from incident_commander.core.alert import DECLARED_BY, Alert
+from incident_commander.core.base import IncidentId, JsonObject, RunId
+from incident_commander.core.event import EventKind, NewEvent
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import Clock
+from incident_commander.core.reason_codes import ReasonCode
+from incident_commander.core.store import EndpointReport, Unit
+from incident_commander.core.telemetry import Topology
+from incident_commander.core.traits import Traits
+
+from ..words.severity import has_assumed_severity
 from .correlation import CallPaths
 from .merging import deliveries
-from .words.severity import has_assumed_severity
 
 _PATHS: LRUCache[int, CallPaths] = LRUCache(4)
 """The paths of the latest topologies, by their identity. Every request needs them, and a topology rarely changes."""

@@ -5,17 +5,18 @@ from dataclasses import replace
 from datetime import datetime
 from itertools import islice
 
-from ..domain.alert import DISCOVERED_SERVICE, FORMER_SERVICE, REPLACED_SERVICE, Alert
-from ..domain.base import IncidentId, RunId
-from ..domain.incident import Incident
-from ..domain.traits import Traits
-from ..store import Counts, GroupingDecision, Unit
-from ..store.ties import EXACT_WITHIN
+from incident_commander.core.alert import DISCOVERED_SERVICE, FORMER_SERVICE, REPLACED_SERVICE, Alert
+from incident_commander.core.base import IncidentId, RunId
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Counts, GroupingDecision, Unit
+from incident_commander.core.store.repositories.ties import EXACT_WITHIN
+from incident_commander.core.traits import Traits
+
+from ..declared import may_join
+from ..naming.identity import Identity, identify
+from ..senders import sender_of
 from .correlation import COMES_AND_GOES_WITHIN, CallPaths, Match, are_places_apart, best_match, counted, leading_keys
-from .declared import may_join
-from .identity import Identity, identify
 from .relations import Subject, key, keys_of, kind_of
-from .senders import sender_of
 
 _MOST_NEIGHBOURS = 200
 _NO_COUNTS = Counts(0, {})

@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from ..domain.alert import Alert
-from ..store import EndpointReport, StoredAlert
+from incident_commander.core.alert import Alert
+from incident_commander.core.store import EndpointReport, StoredAlert
 
 
 @dataclass(frozen=True, slots=True)

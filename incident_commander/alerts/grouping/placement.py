@@ -9,21 +9,22 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Literal
 
-from ..domain.alert import FORMER_SERVICE, SEVERITIES, Alert, AlertSource, is_worse
-from ..domain.base import Fingerprint, IncidentId, JsonObject, Value
-from ..domain.incident import ACKNOWLEDGER, SILENCE_AFTER_CLOSE, Incident
-from ..domain.reason_codes import ReasonCode
-from ..store import EndpointReport, StoredAlert, Unit
+from incident_commander.core.alert import FORMER_SERVICE, SEVERITIES, Alert, AlertSource, is_worse
+from incident_commander.core.base import Fingerprint, IncidentId, JsonObject, Value
+from incident_commander.core.incident import ACKNOWLEDGER, SILENCE_AFTER_CLOSE, Incident
+from incident_commander.core.reason_codes import ReasonCode
+from incident_commander.core.store import EndpointReport, StoredAlert, Unit
+
+from ..heartbeats import is_trial, meant_for_alerting, take_heartbeat
+from ..naming.known_names import keeping_name, sent_labels, without_replaced_service
+from ..parsing.labels import earlier_fingerprint, fingerprint, fingerprint_at
+from ..senders import resolving_sender_of, sender_of
 from .correlation import COMES_AND_GOES, COMES_AND_GOES_WITHIN, in_words
 from .events import AlertEvents, Context
-from .grouping import Grouping, RuleMatches, subject
-from .heartbeats import is_trial, meant_for_alerting, take_heartbeat
-from .known_names import keeping_name, sent_labels, without_replaced_service
-from .labels import earlier_fingerprint, fingerprint, fingerprint_at
+from .matching import Grouping, RuleMatches, subject
 from .merging import merge, overtaken
 from .recognition import also_resolved, stored_as
 from .relations import Subject
-from .senders import resolving_sender_of, sender_of
 from .start import Onset, common_start, restarted
 from .titles import unique_title
 

@@ -7,11 +7,12 @@ alert.
 
 from collections.abc import Mapping, Sequence
 
-from ..domain.alert import Alert, Recognition
-from ..domain.base import Fingerprint
-from ..store import StoredAlert, Unit
-from .labels import family_prefixes, fingerprint_at, short_host
-from .sources.extra_labels import place_of, told_besides
+from incident_commander.core.alert import Alert, Recognition
+from incident_commander.core.base import Fingerprint
+from incident_commander.core.store import StoredAlert, Unit
+
+from ..parsing.labels import family_prefixes, fingerprint_at, short_host
+from ..sources.extra_labels import place_of, told_besides
 
 
 async def stored_as(unit: Unit, sent: Recognition) -> Fingerprint:

@@ -8,22 +8,23 @@ from dataclasses import replace
 from datetime import datetime
 from itertools import product
 
-from ..domain.alert import is_worse
-from ..domain.base import Fingerprint, IncidentId, JsonObject
-from ..domain.event import EventKind
-from ..domain.incident import Incident
-from ..domain.reason_codes import CodedReason, ReasonCode, coded_reason
-from ..store import Database, GroupingDecision, Relation, StoredAlert, Unit
-from ..store.pins import copy_pins
-from ..store.responders import copy_requests
+from incident_commander.core.alert import is_worse
+from incident_commander.core.base import Fingerprint, IncidentId, JsonObject
+from incident_commander.core.event import EventKind
+from incident_commander.core.incident import Incident
+from incident_commander.core.reason_codes import CodedReason, ReasonCode, coded_reason
+from incident_commander.core.store import Database, GroupingDecision, Relation, StoredAlert, Unit
+from incident_commander.core.store.repositories.pins import copy_pins
+from incident_commander.core.store.responders import copy_requests
+
+from ..words.severity import UNSTATED
 from .correlation import CallPaths
 from .events import AlertEvents, Context
-from .grouping import subject
-from .grouping_upkeep import tie
+from .matching import subject
 from .placement import Placement
 from .relations import RELATIONS, Subject, relation_by
 from .start import Onset, common_start, restarted
-from .words.severity import UNSTATED
+from .upkeep import tie
 
 _MOST_PAIRS = 100
 """The maximum number of alert rule pairs that are stored for one manual grouping decision.

@@ -9,13 +9,14 @@ from dataclasses import dataclass
 from functools import cached_property, lru_cache
 from typing import Literal, get_args
 
-from ..domain.alarm_rule import alarms_in
-from ..domain.alert import Alert
-from ..store import Relation
-from .heartbeats import is_trial
-from .identity import Identity, is_read, says_something, usual_label, words_of
-from .labels import earlier_fingerprint
-from .words.severity import severity_words
+from incident_commander.core.alert import Alert
+from incident_commander.core.aws.alarm_rule import alarms_in
+from incident_commander.core.store import Relation
+
+from ..heartbeats import is_trial
+from ..naming.identity import Identity, is_read, says_something, usual_label, words_of
+from ..parsing.labels import earlier_fingerprint
+from ..words.severity import severity_words
 
 Kind = Literal[
     "rule", "service", "machine", "runs on", "alarm", "part", "group", "member", "namespace", "word", "label", "name",

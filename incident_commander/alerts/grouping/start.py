@@ -4,10 +4,11 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from ..domain.alert import Severity
-from ..domain.base import JsonObject
-from ..domain.incident import Incident
-from ..store import StoredAlert
+from incident_commander.core.alert import Severity
+from incident_commander.core.base import JsonObject
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import StoredAlert
+
 from .events import AlertEvents
 
 LEAD_IN = timedelta(minutes=30)

@@ -3,13 +3,14 @@
 import re
 from collections.abc import Awaitable, Callable, Iterator
 
-from ..domain.alert import Alert
-from ..domain.incident import Incident
-from ..domain.telemetry import Topology
-from ..store import Unit
+from incident_commander.core.alert import Alert
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Unit
+from incident_commander.core.telemetry import Topology
+
+from ..naming.identity import Identity, is_read, says_something, usual_label
 from .correlation import CallPaths
-from .grouping import subject as subject_in
-from .identity import Identity, is_read, says_something, usual_label
+from .matching import subject as subject_in
 from .relations import subject_of
 
 MOST_CHARACTERS = 200

@@ -5,13 +5,14 @@ rebuilding the grouping keys of incidents.
 from collections.abc import Sequence
 from datetime import timedelta
 
-from ..domain.alert import Alert
-from ..domain.base import IncidentId
-from ..domain.findings import Diagnosis
-from ..store import Database, Unit
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.store import Database, Unit
+
+from ..heartbeats import report_stopped, stopped_heartbeats
 from .events import Context
-from .grouping import Grouping, subject
-from .heartbeats import report_stopped, stopped_heartbeats
+from .matching import Grouping, subject
 from .placement import Placement
 from .relations import key
 

@@ -4,10 +4,11 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from ..domain.alert import REPLACED_SERVICE, Alert
-from ..domain.base import ServiceName
-from ..domain.incident import Incident
-from ..domain.telemetry import AlertSignal, Topology
+from incident_commander.core.alert import REPLACED_SERVICE, Alert
+from incident_commander.core.base import ServiceName
+from incident_commander.core.incident import Incident
+from incident_commander.core.telemetry import AlertSignal, Topology
+
 from .known_names import with_successors
 
 _DIMENSIONS = (

@@ -12,8 +12,8 @@ from pathlib import Path
 
 from pydantic import Field
 
-from ..domain.base import ServiceName, Value
-from ..domain.files.toml import load_toml
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.files.toml import load_toml
 
 _FILE = Path(__file__).with_name("identity.toml")
 _BALANCER = re.compile(r"(?:app|net|gwy|targetgroup)/([^/]+)/[0-9a-f]{8,}")

@@ -4,8 +4,9 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from ..domain.alert import DISCOVERED_SERVICE, FORMER_SERVICE, NAMING_LABELS, REPLACED_SERVICE, Alert
-from ..domain.telemetry import Topology
+from incident_commander.core.alert import DISCOVERED_SERVICE, FORMER_SERVICE, NAMING_LABELS, REPLACED_SERVICE, Alert
+from incident_commander.core.telemetry import Topology
+
 from .identity import Identity, identify, names_service
 from .split_services import SplitServices
 

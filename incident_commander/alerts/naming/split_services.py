@@ -3,7 +3,8 @@
 from collections import defaultdict
 from collections.abc import Mapping
 
-from ..domain.telemetry import FormerName, Topology
+from incident_commander.core.telemetry import FormerName, Topology
+
 from .identity import Identity, names_service, usual_label
 
 

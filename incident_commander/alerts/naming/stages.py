@@ -5,8 +5,9 @@ alerts.
 import re
 from collections.abc import Iterable, Mapping, Sequence
 
-from ..domain.alert import Alert
-from ..domain.telemetry import PRODUCTION, Change
+from incident_commander.core.alert import Alert
+from incident_commander.core.telemetry import PRODUCTION, Change
+
 from .identity import identify, identity_reading, stage_in
 
 __all__ = ["PREVIEW", "PRODUCTION", "changes_for", "places_of", "stage_named"]

@@ -8,14 +8,15 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Literal
 
-from ...domain.alert import Alert
-from ...domain.base import Digest, Fingerprint, JsonObject
-from ...store import Database, StoredAlert, Unit
-from ..bad_alert import BadAlert
-from ..events import AlertEvents
-from ..fields import shorten
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import Digest, Fingerprint, JsonObject
+from incident_commander.core.store import Database, StoredAlert, Unit
+
+from ..grouping.events import AlertEvents
+from ..grouping.placement import Placement, firing_alert
 from ..intake import Intake
-from ..placement import Placement, firing_alert
+from ..parsing.bad_alert import BadAlert
+from ..parsing.fields import shorten
 from .alerts import KEY_TEAM, SOURCE, TINY_DIGITS, belongs_to, fields_of, identity_of, read_alert
 
 IdentifierType = Literal["id", "alias", "tiny"]

@@ -7,16 +7,17 @@ from datetime import datetime
 
 from pydantic import JsonValue
 
-from ...domain.alert import SEVERITIES, Alert, Severity
-from ...domain.base import Digest, Fingerprint, JsonObject
-from ..alert_groups import read_alert_group
-from ..bad_alert import BadAlert
-from ..fields import as_text, identifying, read_annotations, read_object, shorten
-from ..identity import identity_reading, says_something, says_where, stage_in, usual_label
-from ..labels import fingerprint, service
-from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
+from incident_commander.core.alert import SEVERITIES, Alert, Severity
+from incident_commander.core.base import Digest, Fingerprint, JsonObject
+
+from ..naming.identity import identity_reading, says_something, says_where, stage_in, usual_label
+from ..parsing.alert_groups import read_alert_group
+from ..parsing.bad_alert import BadAlert
+from ..parsing.fields import as_text, identifying, read_annotations, read_object, shorten
+from ..parsing.labels import fingerprint, service
+from ..parsing.limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
+from ..parsing.stated import name_from, stated_labels, with_stated
 from ..sources.alertmanager import UNNAMED
-from ..stated import name_from, stated_labels, with_stated
 from ..words.severity import UNSTATED, is_assumed, note_severity, severity_of, stated_severity
 
 SOURCE = "opsgenie"

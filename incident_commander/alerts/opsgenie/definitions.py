@@ -6,9 +6,10 @@ from typing import Annotated, Literal
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints
 from pydantic.alias_generators import to_camel
 
-from ...domain.alert import Alert
-from ...domain.base import Digest, Fingerprint, JsonObject
-from ...store import Heartbeat
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import Digest, Fingerprint, JsonObject
+from incident_commander.core.store import Heartbeat
+
 from .alerts import SOURCE, identity_of, read_alert
 
 DEFINITION = "opsgenie_heartbeat"

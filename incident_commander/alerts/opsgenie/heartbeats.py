@@ -1,6 +1,6 @@
 """Manages the heartbeats of one Opsgenie API key and records their pings.
 
-`ingest/heartbeats.py` detects when the pings stop.
+`alerts/heartbeats.py` detects when the pings stop.
 """
 
 from dataclasses import dataclass, replace
@@ -8,13 +8,14 @@ from datetime import timedelta
 
 from pydantic import ValidationError
 
-from ...domain.base import Digest, JsonObject
-from ...store import Database, Heartbeat, Unit
-from ..bad_alert import BadAlert
-from ..events import Context
+from incident_commander.core.base import Digest, JsonObject
+from incident_commander.core.store import Database, Heartbeat, Unit
+
+from ..grouping.events import Context
+from ..grouping.placement import Placement, firing_alert
 from ..heartbeats import is_regular
 from ..intake import Intake
-from ..placement import Placement, firing_alert
+from ..parsing.bad_alert import BadAlert
 from .alerts import belongs_to, integration_name
 from .definitions import Definition, definition_of, heartbeat_identity, stored_form
 from .imported_heartbeats import imported_heartbeats

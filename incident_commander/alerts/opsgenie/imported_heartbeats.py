@@ -11,10 +11,11 @@ from datetime import datetime
 
 from pydantic import TypeAdapter
 
-from ...domain.base import Fingerprint, Value
-from ...domain.event import INSTALLATION
-from ...store import Heartbeat, Unit
-from ...store.manual_changes import append
+from incident_commander.core.base import Fingerprint, Value
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.store import Heartbeat, Unit
+from incident_commander.core.store.manual_changes import append
+
 from .definitions import DEFINITION, Definition, definition_of
 
 _NAME = "imported heartbeats"

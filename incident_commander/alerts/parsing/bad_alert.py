@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from ..domain.alert import Alert
-from ..domain.change import ReportedChange
+from incident_commander.core.alert import Alert
+from incident_commander.core.change import ReportedChange
 
 _SHOWN_CHARACTERS = 120
 

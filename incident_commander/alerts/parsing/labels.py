@@ -5,8 +5,9 @@ import re
 from collections.abc import Mapping
 from functools import lru_cache
 
-from ..domain.base import Fingerprint, canonical_json
-from .identity import service, usual_label
+from incident_commander.core.base import Fingerprint, canonical_json
+
+from ..naming.identity import service, usual_label
 
 __all__ = ["earlier_fingerprint", "family_prefixes", "fingerprint", "fingerprint_at", "service", "short_host"]
 

@@ -4,7 +4,8 @@ from collections.abc import Callable
 
 from pydantic import JsonValue
 
-from ..domain.alert import Alert
+from incident_commander.core.alert import Alert
+
 from .bad_alert import BadAlert, Parsed, TooManyAlerts
 from .limits import MAX_ALERTS
 

@@ -4,10 +4,10 @@ from collections.abc import Mapping
 
 from pydantic import JsonValue
 
+from ..deployments import deployment_tool
+from ..webhooks.conversion import recognise_sender
+from ..webhooks.sender_file import built_in_senders
 from .bad_alert import BadAlert
-from .deployments import deployment_tool
-from .webhooks.conversion import recognise_sender
-from .webhooks.sender_file import built_in_senders
 
 _BY_FIELD = (
     ("TopicArn", "an SNS envelope", "/api/alerts/sns"),

@@ -10,13 +10,14 @@ from itertools import chain, islice
 
 from pydantic import JsonValue
 
-from ..domain.alert import FORMER_PLACES, FORMER_SERVICE, Alert
+from incident_commander.core.alert import FORMER_PLACES, FORMER_SERVICE, Alert
+
+from ..naming.identity import identify, identity_reading, says_something, usual_label
+from ..naming.stages import places_of
+from ..words.word_table import plain
 from .fields import as_text, identifying, shorten
-from .identity import identify, identity_reading, says_something, usual_label
 from .limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
-from .stages import places_of
 from .tags import tag_pairs
-from .words.word_table import plain
 
 _DEEPEST = 2
 """How many levels of nested objects are searched for labels."""

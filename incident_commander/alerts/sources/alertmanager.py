@@ -11,13 +11,22 @@ from functools import partial
 
 from pydantic import JsonValue
 
-from ...domain.alert import Alert
-from ..bad_alert import Parsed
-from ..fields import as_text, read_annotations, read_ends_at, read_labels, read_object, read_url, starts_or_received
-from ..labels import fingerprint, service
-from ..limits import MAX_LABELS
-from ..lists import read_alerts
-from ..other_formats import wrong_endpoint
+from incident_commander.core.alert import Alert
+
+from ..parsing.bad_alert import Parsed
+from ..parsing.fields import (
+    as_text,
+    read_annotations,
+    read_ends_at,
+    read_labels,
+    read_object,
+    read_url,
+    starts_or_received,
+)
+from ..parsing.labels import fingerprint, service
+from ..parsing.limits import MAX_LABELS
+from ..parsing.lists import read_alerts
+from ..parsing.other_formats import wrong_endpoint
 from ..words.severity import note_unknown_severity, severity
 from ..words.status import read_status
 from .endpoint import Endpoint

@@ -4,9 +4,10 @@ from dataclasses import replace
 
 from pydantic import JsonValue
 
-from ...domain.alert import SEVERITIES
-from ...domain.base import JsonObject
-from ..bad_alert import BadAlert, Parsed, TooManyAlerts, WrongContentType
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.base import JsonObject
+
+from ..parsing.bad_alert import BadAlert, Parsed, TooManyAlerts, WrongContentType
 from ..webhooks.conversion import recognise_sender
 from .cloud_events import BATCH, HEADER, STRUCTURED, parse_binary_cloud_event, parse_cloud_event, parse_cloud_events
 from .endpoint import Endpoint, Post

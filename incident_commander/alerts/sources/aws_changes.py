@@ -7,10 +7,11 @@ is because the diagnosis determines the kind of change from the words in the sum
 
 from collections.abc import Callable
 
-from ...domain.api_calls import change_of, health_change
-from ...domain.base import JsonObject, ServiceName
-from ...domain.change import ReportedChange
-from ...domain.telemetry import Change, ChangeKind
+from incident_commander.core.aws.api_calls import change_of, health_change
+from incident_commander.core.base import JsonObject, ServiceName
+from incident_commander.core.change import ReportedChange
+from incident_commander.core.telemetry import Change, ChangeKind
+
 from .aws_event import Event
 
 WITHOUT_DATA_EVENTS: JsonObject = {"eventCategory": [{"exists": False}, "Management"]}

@@ -9,9 +9,9 @@ from datetime import datetime
 
 from pydantic import JsonValue
 
-from ..bad_alert import BadAlert
-from ..fields import read_object, read_text, read_time
-from ..limits import MAX_AHEAD, MAX_LABEL_CHARACTERS
+from ..parsing.bad_alert import BadAlert
+from ..parsing.fields import read_object, read_text, read_time
+from ..parsing.limits import MAX_AHEAD, MAX_LABEL_CHARACTERS
 
 _MAX_ID_CHARACTERS = 128
 

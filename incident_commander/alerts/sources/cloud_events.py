@@ -9,10 +9,10 @@ from urllib.parse import unquote
 
 from pydantic import JsonValue
 
-from ..bad_alert import BadAlert, Parsed
-from ..fields import read_object, read_starts_at, read_text
-from ..limits import MAX_LABEL_CHARACTERS
-from ..lists import read_list
+from ..parsing.bad_alert import BadAlert, Parsed
+from ..parsing.fields import read_object, read_starts_at, read_text
+from ..parsing.limits import MAX_LABEL_CHARACTERS
+from ..parsing.lists import read_list
 from .generic import Carrier, read_generic
 
 STRUCTURED, BATCH = "application/cloudevents+json", "application/cloudevents-batch+json"

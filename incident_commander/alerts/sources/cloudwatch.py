@@ -17,14 +17,15 @@ from urllib.parse import quote
 
 from pydantic import JsonValue
 
-from ...domain.alert import Alert, AlertSource
-from ...domain.base import Fingerprint
-from ..bad_alert import BadAlert, Parsed
-from ..fields import as_text, label_texts, read_labels, read_object, read_starts_at, read_text, shorten
-from ..identity import says_where, usual_label
-from ..labels import fingerprint, service
-from ..limits import MAX_ALERTS, MAX_LABEL_CHARACTERS, MAX_LABELS
-from ..tags import tag_pairs
+from incident_commander.core.alert import Alert, AlertSource
+from incident_commander.core.base import Fingerprint
+
+from ..naming.identity import says_where, usual_label
+from ..parsing.bad_alert import BadAlert, Parsed
+from ..parsing.fields import as_text, label_texts, read_labels, read_object, read_starts_at, read_text, shorten
+from ..parsing.labels import fingerprint, service
+from ..parsing.limits import MAX_ALERTS, MAX_LABEL_CHARACTERS, MAX_LABELS
+from ..parsing.tags import tag_pairs
 from ..words.severity import note_unknown_severity, severity, states_severity
 
 _ARN = re.compile(r"arn:(aws[a-z-]*):cloudwatch:([a-z0-9-]+):(\d{12}):alarm:.+", re.DOTALL)

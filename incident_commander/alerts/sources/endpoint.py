@@ -6,7 +6,7 @@ from datetime import datetime
 
 from pydantic import JsonValue
 
-from ..bad_alert import Parsed
+from ..parsing.bad_alert import Parsed
 from ..webhooks.sender_file import Sender
 
 

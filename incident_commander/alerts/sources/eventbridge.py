@@ -5,8 +5,8 @@ from datetime import datetime
 
 from pydantic import JsonValue
 
-from ..bad_alert import BadAlert, Parsed
-from ..other_formats import wrong_endpoint
+from ..parsing.bad_alert import BadAlert, Parsed
+from ..parsing.other_formats import wrong_endpoint
 from .aws_changes import change_kinds, is_change, read_change
 from .aws_event import read_event
 from .cloudwatch import Origin, read_alarm_event

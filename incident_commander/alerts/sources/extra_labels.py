@@ -7,10 +7,10 @@ from itertools import chain, islice
 
 from pydantic import JsonValue
 
-from ..fields import as_text, identifying
-from ..identity import identity_reading, says_something, says_where, usual_label
-from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
-from ..tags import tag_pairs
+from ..naming.identity import identity_reading, says_something, says_where, usual_label
+from ..parsing.fields import as_text, identifying
+from ..parsing.limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
+from ..parsing.tags import tag_pairs
 from ..words.word_table import plain
 
 _ENVELOPES = ("alert", "alarm", "check", "monitor", "rule", "trigger", "event", "incident", "payload", "data")

@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 from pydantic import JsonValue
 
-from ..fields import as_text
-from ..identity import says_something
+from ..naming.identity import says_something
+from ..parsing.fields import as_text
 from ..words.severity import first_severity, severity_of, severity_words
 from ..words.status import means_recovery, status_of
 from ..words.word_table import plain

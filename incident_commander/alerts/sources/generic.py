@@ -6,10 +6,12 @@ from functools import partial
 
 from pydantic import JsonValue
 
-from ...domain.alert import Alert, AlertStatus, Recognition, Severity
-from ...domain.base import Fingerprint
-from ..bad_alert import BadAlert, Parsed
-from ..fields import (
+from incident_commander.core.alert import Alert, AlertStatus, Recognition, Severity
+from incident_commander.core.base import Fingerprint
+
+from ..naming.identity import says_something
+from ..parsing.bad_alert import BadAlert, Parsed
+from ..parsing.fields import (
     as_text,
     identifying,
     label_texts,
@@ -22,12 +24,11 @@ from ..fields import (
     shorten,
     starts_or_received,
 )
-from ..identity import says_something
-from ..labels import fingerprint, fingerprint_at, service
-from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
-from ..lists import read_alerts
-from ..other_formats import recognise
-from ..stated import name_from, stated_labels, with_stated
+from ..parsing.labels import fingerprint, fingerprint_at, service
+from ..parsing.limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
+from ..parsing.lists import read_alerts
+from ..parsing.other_formats import recognise
+from ..parsing.stated import name_from, stated_labels, with_stated
 from ..webhooks.conversion import convert, recognise_sender
 from ..webhooks.sender_file import Sender, built_in_senders
 from ..words.severity import (

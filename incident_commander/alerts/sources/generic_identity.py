@@ -4,12 +4,13 @@ import re
 from collections.abc import Mapping
 from itertools import islice
 
-from ...domain.alert import Recognition
-from ...domain.base import Fingerprint
-from ..fields import as_text, identifying
-from ..labels import earlier_fingerprint
-from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS
-from ..tags import tag_pairs
+from incident_commander.core.alert import Recognition
+from incident_commander.core.base import Fingerprint
+
+from ..parsing.fields import as_text, identifying
+from ..parsing.labels import earlier_fingerprint
+from ..parsing.limits import MAX_LABEL_CHARACTERS, MAX_LABELS
+from ..parsing.tags import tag_pairs
 from ..words.severity import states_severity
 from ..words.status import means_recovery
 from .extra_labels import place_of, told_besides

@@ -9,17 +9,18 @@ from typing import Literal
 
 from pydantic import JsonValue, ValidationError
 
-from ...domain.alert import SEVERITIES, Alert, Severity
-from ...domain.base import Digest, Fingerprint, ServiceName
-from ...domain.change import ReportedChange
-from ...domain.telemetry import MOST_STARTED, Change, ChangeKind, ReleaseStep
-from ..alert_groups import AlertGroup, read_alert_group
-from ..bad_alert import BadAlert
-from ..fields import as_text, identifying, read_annotations, read_object, read_text, shorten, starts_or_received
-from ..labels import fingerprint, service
-from ..limits import MAX_LABEL_CHARACTERS
-from ..stages import stage_named
-from ..stated import name_from, stated_labels, with_stated
+from incident_commander.core.alert import SEVERITIES, Alert, Severity
+from incident_commander.core.base import Digest, Fingerprint, ServiceName
+from incident_commander.core.change import ReportedChange
+from incident_commander.core.telemetry import MOST_STARTED, Change, ChangeKind, ReleaseStep
+
+from ..naming.stages import stage_named
+from ..parsing.alert_groups import AlertGroup, read_alert_group
+from ..parsing.bad_alert import BadAlert
+from ..parsing.fields import as_text, identifying, read_annotations, read_object, read_text, shorten, starts_or_received
+from ..parsing.labels import fingerprint, service
+from ..parsing.limits import MAX_LABEL_CHARACTERS
+from ..parsing.stated import name_from, stated_labels, with_stated
 from ..words.severity import UNSTATED, is_assumed, note_severity, note_unknown_severity, severity_of, stated_severity
 from .alertmanager import UNNAMED
 

@@ -8,16 +8,17 @@ from itertools import islice
 
 from pydantic import JsonValue
 
-from ...domain.alert import SEVERITIES, Alert
-from ...domain.settings import Settings
-from ...domain.texts.redaction import redact
-from ...extensions.contracts import AlertSource, IncomingAlert, InvalidRequest
-from ...extensions.loading import plugins_of, usable_entries
-from ...extensions.plugin import Plugin, PluginFailed
-from ..bad_alert import BadAlert, Parsed, TooManyAlerts
-from ..fields import as_text, read_annotations, read_labels, read_url, shorten, starts_or_received
-from ..labels import fingerprint, service
-from ..limits import MAX_ALERTS, MAX_LABELS
+from incident_commander.core.alert import SEVERITIES, Alert
+from incident_commander.core.extensions.contracts import AlertSource, IncomingAlert, InvalidRequest
+from incident_commander.core.extensions.loading import plugins_of, usable_entries
+from incident_commander.core.extensions.plugin import Plugin, PluginFailed
+from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.settings import Settings
+
+from ..parsing.bad_alert import BadAlert, Parsed, TooManyAlerts
+from ..parsing.fields import as_text, read_annotations, read_labels, read_url, shorten, starts_or_received
+from ..parsing.labels import fingerprint, service
+from ..parsing.limits import MAX_ALERTS, MAX_LABELS
 from .endpoint import Endpoint, Post
 
 READ_SECONDS = 5.0

@@ -15,10 +15,10 @@ from typing import Literal
 
 from pydantic import JsonValue
 
-from ..bad_alert import BadAlert, Parsed
-from ..fields import read_object, read_text, read_time
-from ..limits import MAX_ALERTS, MAX_LABEL_CHARACTERS, MAX_MESSAGE_CHARACTERS, MAX_URL_CHARACTERS
-from ..other_formats import wrong_endpoint
+from ..parsing.bad_alert import BadAlert, Parsed
+from ..parsing.fields import read_object, read_text, read_time
+from ..parsing.limits import MAX_ALERTS, MAX_LABEL_CHARACTERS, MAX_MESSAGE_CHARACTERS, MAX_URL_CHARACTERS
+from ..parsing.other_formats import wrong_endpoint
 from .cloudwatch import Origin, read_alarm_messages
 from .eventbridge import parse_eventbridge
 

@@ -20,8 +20,8 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric.padding import PKCS1v15
 from cryptography.hazmat.primitives.asymmetric.rsa import RSAPublicKey
 
-from ..bad_alert import BadAlert, shown
-from ..limits import MAX_ENVELOPE_AGE, MAX_ENVELOPE_AHEAD
+from ..parsing.bad_alert import BadAlert, shown
+from ..parsing.limits import MAX_ENVELOPE_AGE, MAX_ENVELOPE_AHEAD
 from .sns import Envelope
 
 KEPT_SECONDS = 24 * 3600.0

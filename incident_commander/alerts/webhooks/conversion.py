@@ -11,11 +11,12 @@ from itertools import islice
 
 from pydantic import JsonValue
 
-from ...domain.alert import SEVERITIES
-from ..fields import as_text
-from ..limits import MAX_LABELS, MAX_NAME_CHARACTERS
-from ..lists import read_list
-from ..tags import tag_pairs
+from incident_commander.core.alert import SEVERITIES
+
+from ..parsing.fields import as_text
+from ..parsing.limits import MAX_LABELS, MAX_NAME_CHARACTERS
+from ..parsing.lists import read_list
+from ..parsing.tags import tag_pairs
 from ..words.severity import stated_severity
 from .expressions import Expression, ExpressionFailed
 from .sender_file import AlertFields, Sender, Variant

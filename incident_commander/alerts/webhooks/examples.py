@@ -7,13 +7,14 @@ from pathlib import Path
 
 from pydantic import JsonValue
 
-from ...domain.alert import Alert
-from ...domain.base import Fingerprint
-from ...domain.files.toml import Location
-from ..bad_alert import BadAlert
-from ..fields import read_seconds
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import Fingerprint
+from incident_commander.core.files.toml import Location
+
 from ..heartbeats import is_trial
-from ..identity import identify
+from ..naming.identity import identify
+from ..parsing.bad_alert import BadAlert
+from ..parsing.fields import read_seconds
 from ..sources import Post, any_sender
 from .conversion import convert, missing_fields, recognise_sender
 from .sender_file import Expected, Sender, built_in_senders, load_senders

@@ -9,9 +9,9 @@ from jmespath.exceptions import JMESPathError, JMESPathTypeError
 from jmespath.functions import Functions, signature
 from pydantic import JsonValue
 
-from ..fields import as_text
-from ..stages import stage_named
-from ..tags import tag_pairs
+from ..naming.stages import stage_named
+from ..parsing.fields import as_text
+from ..parsing.tags import tag_pairs
 
 MATCHED_CHARACTERS = 2000
 """The number of characters that the `match` function searches. The limit keeps pattern matching fast on long texts.

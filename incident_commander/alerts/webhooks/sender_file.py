@@ -9,10 +9,11 @@ from typing import Annotated, Literal
 
 from pydantic import AfterValidator, Field, JsonValue, PlainValidator, PrivateAttr
 
-from ...domain.alert import Severity
-from ...domain.base import Value
-from ...domain.files.toml import Location, TomlFile
-from ..fields import read_seconds
+from incident_commander.core.alert import Severity
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import Location, TomlFile
+
+from ..parsing.fields import read_seconds
 from .expressions import Expression
 
 BUILT_IN = Path(__file__).with_name("senders")

@@ -8,9 +8,10 @@ from typing import Literal
 
 from pydantic import Field
 
-from ...domain.alert import URGENT, Alert, Severity
-from ...domain.files.toml import load_toml
-from ..bad_alert import shown
+from incident_commander.core.alert import URGENT, Alert, Severity
+from incident_commander.core.files.toml import load_toml
+
+from ..parsing.bad_alert import shown
 from .word_table import WordTable, plain
 
 UNSTATED: Severity = "medium"

@@ -9,10 +9,11 @@ from typing import Literal
 
 from pydantic import JsonValue
 
-from ...domain.alert import AlertStatus
-from ...domain.files.toml import read_toml
-from ..bad_alert import shown
-from ..fields import as_text
+from incident_commander.core.alert import AlertStatus
+from incident_commander.core.files.toml import read_toml
+
+from ..parsing.bad_alert import shown
+from ..parsing.fields import as_text
 from .word_table import WordTable, plain
 
 StatedStatus = Literal["firing", "resolved", "unchanged"]

@@ -6,7 +6,7 @@ from typing import Generic, Self, TypeVar
 
 from pydantic import PrivateAttr, model_validator
 
-from ...domain.base import Value
+from incident_commander.core.base import Value
 
 M = TypeVar("M", bound=str)
 _NOT_LETTERS = re.compile(r"[\W_]+")

@@ -5,9 +5,10 @@ from collections.abc import Mapping, Sequence
 
 import numpy as np
 
-from ...analysis.learning.fitting import Example
-from ...analysis.weights import Weights, prior_weights
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.learning.fitting import Example
+from incident_commander.diagnosis.weights import Weights, prior_weights
+
 from .report import Ablation
 
 

@@ -5,9 +5,9 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from ...domain.base import ServiceName
-from ...domain.cluster import Workload
-from ...domain.telemetry import FloatArray, MetricSeries, Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.kubernetes import Workload
+from incident_commander.core.telemetry import FloatArray, MetricSeries, Observations
 
 RECENT_SECONDS = 120.0
 """The pre-alert period that the z-score method compares with earlier data. It covers at least two samples."""

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from ...model_trial.options import EvenIfConfirmed, Record, Replay, WithModel, trial_of
+from ..model_trial.options import EvenIfConfirmed, Record, Replay, WithModel, trial_of
 from ..options import FirstSeed, Json, bad_data_told
 
 if TYPE_CHECKING:

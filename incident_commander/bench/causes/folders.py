@@ -10,11 +10,12 @@ from typing import get_args
 
 from pydantic import AliasChoices, BaseModel, Field, TypeAdapter
 
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind
-from ...telemetry.case_folder import CaseFolderError, read_case
-from ...views.case_report import diagnosis_input
-from ..reading import BadData, read_json
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.telemetry.case_folder import CaseFolderError, read_case
+from incident_commander.web.views.terminal.case_report import diagnosis_input
+
+from ..input_files import BadData, read_json
 from .labelled import LabelledCase
 
 TRUTH = "ground_truth.json"

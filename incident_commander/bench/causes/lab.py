@@ -5,7 +5,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from ..reading import BadData
+from ..input_files import BadData
 
 LAB = "lab"
 FOLDER = Path(__file__).parents[3] / "tests" / LAB

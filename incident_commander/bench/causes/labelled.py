@@ -4,9 +4,9 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind, Impact
-from ...domain.telemetry import Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind, Impact
+from incident_commander.core.telemetry import Observations
 
 
 @dataclass(frozen=True, slots=True)

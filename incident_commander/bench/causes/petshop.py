@@ -9,11 +9,21 @@ from pathlib import Path
 
 import numpy as np
 
-from ...domain.base import ServiceName
-from ...domain.provenance import Provenance
-from ...domain.telemetry import AlertSignal, Gap, MetricSeries, Observations, Service, Topology, Window, from_epoch
+from incident_commander.core.base import ServiceName
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import (
+    AlertSignal,
+    Gap,
+    MetricSeries,
+    Observations,
+    Service,
+    Topology,
+    Window,
+    from_epoch,
+)
+
+from ..input_files import BadData
 from ..public_data.petshop_data import MetricTable, PetShopScenario, Target, read_petshop
-from ..reading import BadData
 from .labelled import LabelledCase
 
 PERIOD_SECONDS = 300.0

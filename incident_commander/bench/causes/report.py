@@ -5,7 +5,8 @@ from typing import Literal
 
 from pydantic import Field
 
-from ...domain.base import Value
+from incident_commander.core.base import Value
+
 from ..figures import or_dash, table
 from .scores import POOLED, Bin, Calibration, CaseScore, Confident, Count, Summary, in_bins, summarise
 from .with_model import ModelComparison, comparison_text
@@ -16,7 +17,7 @@ _WEIGHTS: dict[WeightsUsed, str] = {
     "shipped": "All sets are scored with the shipped weights, which may have been fitted on these sets.",
     "single_set": "There is no other set to fit weights on, so the shipped weights are used. "
     "They may have been fitted on this set.",
-    "fitted": "The weights were fitted on these sets and written to analysis/evidence.toml. "
+    "fitted": "The weights were fitted on these sets and written to diagnosis/evidence.toml. "
     "Expect lower scores on other systems.",
 }
 _ACCURACY = """\

@@ -11,8 +11,8 @@ from typing import Self
 
 from pydantic import BaseModel, ConfigDict, Field, TypeAdapter, model_validator
 
-from ...domain.files.toml import read_toml
-from ...domain.telemetry import LogRecord
+from incident_commander.core.files.toml import read_toml
+from incident_commander.core.telemetry import LogRecord
 
 FILE = Path(__file__).with_name("rewordings.toml")
 

@@ -8,10 +8,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import IO, TYPE_CHECKING, Literal
 
-from ...agents.diagnosis import diagnose
-from ...analysis.learning.fitting import Example, fit_weights
-from ...analysis.weights import Weights, prior_weights, shipped_weights, write_weights
-from ..reading import BadData
+from incident_commander.diagnosis.learning.fitting import Example, fit_weights
+from incident_commander.diagnosis.weights import Weights, prior_weights, shipped_weights, write_weights
+from incident_commander.fixes.agents.diagnosis import diagnose
+
+from ..input_files import BadData
 from .ablation import ablate
 from .labelled import LabelledCase, LabelledSet
 from .report import CausesReport, WeightsUsed, report_of
@@ -19,7 +20,7 @@ from .scores import CaseScore, Label, score
 from .with_model import ModelCase, compare, in_turn, model_case
 
 if TYPE_CHECKING:
-    from ...model_trial.trial import Trial
+    from ..model_trial.trial import Trial
 
 Mode = Literal["held_out", "shipped", "fitted"]
 
@@ -50,7 +51,7 @@ def run_causes(
 
     Args:
         mode: With `held_out`, each set is scored with weights that are fitted on the other sets. With `fitted`, the
-            weights are fitted on all sets and written to analysis/evidence.toml.
+            weights are fitted on all sets and written to diagnosis/evidence.toml.
         trial: If given, up to `most_asked` cases are also sent to this trial's model, and its answers are compared with
             the answers without a model.
 

@@ -6,8 +6,9 @@ from itertools import pairwise
 from statistics import fmean
 from typing import Self
 
-from ...domain.base import ServiceName, Value
-from ...domain.findings import Diagnosis, FaultKind, Verdict
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind, Verdict
+
 from .baselines import Baselines, baselines
 from .labelled import LabelledCase
 

@@ -6,10 +6,11 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from ...sandbox.scenarios import draw, load_scenarios
-from ...sandbox.topology import load_company
-from ..diagnoses import at_first_alarm
-from ..reading import BadData
+from incident_commander.demo.simulator.scenarios import draw, load_scenarios
+from incident_commander.demo.simulator.topology import load_company
+
+from ..input_files import BadData
+from ..quality.diagnoses import at_first_alarm
 from .folders import ARCHIVE, TRUTH, folder_cases, holds_cases, packed_cases
 from .labelled import LabelledCase, LabelledSet
 from .petshop import holds_petshop, petshop_cases
@@ -18,7 +19,7 @@ from .rewording import reworded
 __all__ = ["PRACTICE", "RECORDINGS", "LabelledCase", "LabelledSet", "find_sets", "sets_in"]
 
 PRACTICE = "practice"
-RECORDINGS = Path(__file__).parents[3] / "tests" / "analysis" / "recorded"
+RECORDINGS = Path(__file__).parents[3] / "tests" / "diagnosis" / "recorded"
 """The folder with this project's recordings of real systems. It exists only in a source checkout."""
 
 

@@ -8,14 +8,15 @@ from typing import Literal
 
 from pydantic import Field
 
-from ...domain.base import Value
-from ...domain.model_investigation import ModelInvestigation
-from ...domain.texts.fault_texts import cause_phrase
-from ...domain.texts.model_texts import conclusion_text
-from ...domain.texts.wording import counted
-from ...domain.usage import Usage
-from ...views.model_report import ModelReport, Spent, model_report
-from ...views.terminal import printable
+from incident_commander.core.base import Value
+from incident_commander.core.llm.investigation import ModelInvestigation
+from incident_commander.core.llm.usage import Usage
+from incident_commander.core.texts.fault_texts import cause_phrase
+from incident_commander.core.texts.model_texts import conclusion_text
+from incident_commander.core.texts.wording import counted
+from incident_commander.web.views.terminal.layout import printable
+from incident_commander.web.views.terminal.model_report import ModelReport, Spent, model_report
+
 from ..figures import table
 from .scores import POOLED, CaseScore, Count, Label
 

@@ -12,8 +12,8 @@ import uvicorn
 
 
 async def _serve(port: int) -> None:
-    from incident_commander.composition import build, log_to_stderr, running
-    from incident_commander.domain.settings import Settings
+    from incident_commander.core.settings import Settings
+    from incident_commander.server.composition import build, log_to_stderr, running
 
     log_to_stderr()
     async with running(build(Settings())) as commander:
@@ -22,7 +22,7 @@ async def _serve(port: int) -> None:
 
 if __name__ == "__main__":
     if sys.argv[1] == "other-steps":
-        from incident_commander.response import lifecycle
+        from incident_commander.incidents import lifecycle
 
         lifecycle.WORKFLOW_VERSION = "earlier"
     elif sys.argv[1] == "fake-time":

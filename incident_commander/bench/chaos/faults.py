@@ -17,7 +17,8 @@ from pathlib import Path
 
 from sqlalchemy import make_url
 
-from ...store.migrations import downgrade
+from incident_commander.core.store.migrations import downgrade
+
 from ..process_group import wait_until
 from .installation import Installation, Worker
 from .proxy import Proxy

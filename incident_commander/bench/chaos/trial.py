@@ -10,8 +10,9 @@ from pathlib import Path
 import httpx
 from sqlalchemy import text
 
-from ...domain.base import Value
-from ...store.dialect import snapshot
+from incident_commander.core.base import Value
+from incident_commander.core.store.dialect import snapshot
+
 from ..figures import or_dash, table
 from ..process_group import EndedTooSoon, NeverHappened, wait_until
 from .faults import ABRUPT, FAULTS

@@ -70,7 +70,7 @@ def forecast(
     as_json: Json = False,
 ) -> None:
     """Evaluate forecasts of when a limit will be crossed, and compare with linear and last-value baselines."""
-    from ..forecast import forecast_table, run_forecast
+    from ..quality.forecast import forecast_table, run_forecast
 
     with bad_data_told():
         result = run_forecast(data)
@@ -84,7 +84,7 @@ def risks(
     as_json: Json = False,
 ) -> None:
     """Scan simulated services for two weeks, and count false risks and real risks that are reported in time."""
-    from ..risks import risks_table, run_risks
+    from ..quality.risks import risks_table, run_risks
 
     scores = run_risks(seed, services, every_hours)
     typer.echo(scores.model_dump_json(indent=2) if as_json else risks_table(scores))

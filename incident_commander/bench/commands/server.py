@@ -30,10 +30,10 @@ def ingest(
 
     Debian's Alertmanager is measured too, if it is installed. The test alerts are stored on the server.
     """
-    from ..alertmanager import alertmanager
     from ..chaos.servers import NotInstalled
-    from ..ingest import ingest_figures
-    from ..storms import HEADLINE_LOADS, peer_rates, rate_of_services, services_figures, storm_figures
+    from ..performance.alertmanager import alertmanager
+    from ..performance.ingest import ingest_figures
+    from ..performance.storms import HEADLINE_LOADS, peer_rates, rate_of_services, services_figures, storm_figures
 
     if server is not None and postgresql:
         raise typer.BadParameter("a running server has its own database; leave out --server", param_hint="--postgresql")
@@ -67,7 +67,7 @@ def ingest(
 def paging(postgresql: PostgreSql = False, as_json: Json = False) -> None:
     """Measure the delay of critical pages under load, the database's growth, and the cost of a very large request."""
     from ..chaos.servers import NotInstalled
-    from ..paging import paging_figures
+    from ..performance.paging import paging_figures
 
     try:
         print_figures(paging_figures(postgresql=postgresql), as_json)
@@ -105,7 +105,7 @@ def investigations(
 ) -> None:
     """Measure the investigations a minute of one and of three workers on PostgreSQL, and kill one of the three."""
     from ..chaos.servers import NotInstalled
-    from ..investigations import investigation_figures
+    from ..performance.investigations import investigation_figures
 
     try:
         print_figures(investigation_figures(incidents, kill_leader=kill_leader), as_json)
@@ -115,7 +115,7 @@ def investigations(
 
 def doors(server: Server = None, as_json: Json = False) -> None:
     """Measure how fast each alert endpoint stores and answers an alert. The test alerts are stored on the server."""
-    from ..endpoints import endpoint_figures
+    from ..performance.endpoints import endpoint_figures
 
     with _running(server) as ((url,), _):
         figures = asyncio.run(endpoint_figures(url, alerts=100))
@@ -124,7 +124,7 @@ def doors(server: Server = None, as_json: Json = False) -> None:
 
 def start(runs: Runs = 5, as_json: Json = False) -> None:
     """Measure how long scripts/up takes to serve the pages on the first and second start in a fresh clone."""
-    from ..start import start_figures
+    from ..performance.start import start_figures
 
     print_figures(start_figures(runs), as_json)
 
@@ -135,8 +135,8 @@ def viewers(
     as_json: Json = False,
 ) -> None:
     """Measure how fast the Operations page loads, responds and updates with many incidents and viewers."""
-    from ..served import served
-    from ..viewers import opening_figure, store_incidents, viewer_figures
+    from ..performance.served import served
+    from ..performance.viewers import opening_figure, store_incidents, viewer_figures
 
     with served(lambda data_dir: store_incidents(incidents, data_dir)) as product:
         figures = [*asyncio.run(viewer_figures(product.url, viewers)), opening_figure(product.url)]
@@ -150,7 +150,7 @@ def investigate(
 ) -> None:
     """Measure how fast the Investigate tab opens with large volumes of telemetry, and whether pages are delayed."""
     from ..chaos.servers import NotInstalled
-    from ..investigate import investigate_figures
+    from ..performance.investigate import investigate_figures
 
     try:
         print_figures(investigate_figures(series, lines), as_json)
@@ -182,8 +182,8 @@ def chaos(
 
 def speed(runs: Runs = 5, as_json: Json = False) -> None:
     """Measure memory use, event loop lag, and the speed of alert intake, pages, plans and scenarios."""
-    from ..served import served
-    from ..speed import idle_memory, practice_figures, served_figures
+    from ..performance.served import served
+    from ..performance.speed import idle_memory, practice_figures, served_figures
 
     with served() as product:
         figures = [idle_memory(product), *asyncio.run(served_figures(product, runs))]
@@ -199,7 +199,7 @@ def _running(
     if server is not None:
         yield [server.rstrip("/")], []
         return
-    from ..served import served_workers
+    from ..performance.served import served_workers
 
     with served_workers(workers, postgresql=postgresql) as products:
         yield [each.url for each in products], [each.group for each in products]

@@ -9,7 +9,8 @@ from typing import Annotated
 
 import typer
 
-from ...domain.telemetry import Signal
+from incident_commander.core.telemetry import Signal
+
 from ..options import FirstSeed, Json, bad_data_told
 
 Seeds = Annotated[int, typer.Option(min=1, help="How many seeds to run for each scenario.")]
@@ -26,10 +27,11 @@ def scenarios(
     save: Annotated[bool, typer.Option("--save", help="Save the results as those that the Demo page shows.")] = False,
 ) -> None:
     """Run the scenarios with many seeds, and compare the accuracy of causes and plans with two baselines."""
-    from ...actions.catalogue import load_catalogue
-    from ...replay.case_results import RESULTS_FILE
+    from incident_commander.demo.replay.case_results import RESULTS_FILE
+    from incident_commander.fixes.catalogue import load_catalogue
+
     from ..practice import WatchedRun, practising, watch
-    from ..scenarios import case_results, score, scores_table
+    from ..quality.scenarios import case_results, score, scores_table
 
     kept = _signals(without or [])
     if save and kept:
@@ -65,7 +67,8 @@ def month(
     as_json: Json = False,
 ) -> None:
     """Simulate a month of incidents three times: with Incident Commander, with an engineer, and with no response."""
-    from ...sandbox.topology import load_company
+    from incident_commander.demo.simulator.topology import load_company
+
     from ..month.brands import with_services
     from ..month.problems import Problem, draw_month, run_month
     from ..month.scores import score
@@ -89,7 +92,7 @@ def month(
 
 def diagnoses(seeds: Seeds = 20, first_seed: FirstSeed = 1, without: Without = None, as_json: Json = False) -> None:
     """Measure how often the diagnosis is right when the first alert fires. This is much faster than `scenarios`."""
-    from ..diagnoses import Diagnosed, diagnose_worlds, diagnoses_table, summarise
+    from ..quality.diagnoses import Diagnosed, diagnose_worlds, diagnoses_table, summarise
 
     kept = _signals(without or [])
     runs: list[Diagnosed] = []
@@ -105,7 +108,7 @@ def consensus(
     as_json: Json = False,
 ) -> None:
     """Measure how often the vote picks a correct fix, a harmful fix or no fix when up to two agents fail."""
-    from ..consensus import consensus_table, score, try_incidents
+    from ..quality.consensus import consensus_table, score, try_incidents
 
     trials = []
     for each in try_incidents(seed):
@@ -133,8 +136,8 @@ def learning(
     With --data, compare diagnoses with and without learned weights. Each seed selects different training incidents.
     """
     from ..causes.sets import find_sets
-    from ..learning import ArmResult, learning_table, meet_incidents, score
-    from ..local_learning import PRACTICE_SEEDS, gather_examples, local_learning_table, measure
+    from ..quality.learning import ArmResult, learning_table, meet_incidents, score
+    from ..quality.local_learning import PRACTICE_SEEDS, gather_examples, local_learning_table, measure
 
     if data:
         if without:
@@ -160,7 +163,7 @@ def robustness(
     as_json: Json = False,
 ) -> None:
     """Measure how stable diagnoses are when telemetry is missing or its names, units, sampling or order change."""
-    from .. import robustness as bench
+    from ..quality import robustness as bench
 
     tried = range(first_seed, first_seed + seeds)
     with bad_data_told():
@@ -178,9 +181,10 @@ def calibration(
     as_json: Json = False,
 ) -> None:
     """Measure how well the stated probabilities match the outcomes, on seeds that were not used for tuning."""
-    from ...analysis.learning.calibration_report import COMMAND, REPORT
-    from .. import calibration as bench
-    from ..diagnoses import diagnose_worlds
+    from incident_commander.diagnosis.learning.calibration_report import COMMAND, REPORT
+
+    from ..quality import calibration as bench
+    from ..quality.diagnoses import diagnose_worlds
 
     tried = range(first_seed, first_seed + seeds)
     with bad_data_told():

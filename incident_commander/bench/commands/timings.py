@@ -11,21 +11,21 @@ from ..options import Json, Runs, print_figures
 
 def aws(runs: Runs = 20, as_json: Json = False) -> None:
     """Time 50 concurrent AWS calls to a local test server that responds to each call after 100 ms."""
-    from ..aws import aws_figures
+    from ..performance.aws import aws_figures
 
     print_figures(aws_figures(runs), as_json)
 
 
 def sources(as_json: Json = False) -> None:
     """Time a risk scan of 1,000 services, the parsing of very long log lines, and the reaction to a busy Loki."""
-    from ..sources import source_figures
+    from ..performance.sources import source_figures
 
     print_figures(source_figures(), as_json)
 
 
 def probe(runs: Runs = 5, as_json: Json = False) -> None:
     """Measure the host probe's share of a CPU core on a typical Linux host, and on one that is ten times as large."""
-    from ..host_probe import probe_figures
+    from ..performance.host_probe import probe_figures
 
     print_figures(probe_figures(runs), as_json)
 
@@ -40,7 +40,7 @@ def diagnose(
     as_json: Json = False,
 ) -> None:
     """Measure the time and memory that `diagnose` needs for many services, and for a large cluster."""
-    from ..diagnose import LARGE, PODS, SMALL, diagnose_figures, run_cluster, run_diagnose
+    from ..performance.diagnose import LARGE, PODS, SMALL, diagnose_figures, run_cluster, run_diagnose
 
     if not services and not pods:
         services, pods = [SMALL, LARGE], [PODS]

@@ -35,9 +35,10 @@ def trial_of(
             raise typer.BadParameter("--record and --even-if-confirmed require --with-model. Add that option.")
         yield None
         return
-    from ..domain.texts.wording import counted
-    from ..reasoning.answers_file import AnswersFileError
-    from ..views.terminal import printable
+    from incident_commander.core.texts.wording import counted
+    from incident_commander.llm.answers_file import AnswersFileError
+    from incident_commander.web.views.terminal.layout import printable
+
     from .trial import NoModel, trying
 
     def report(progress: str) -> None:

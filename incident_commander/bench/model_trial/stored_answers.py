@@ -8,11 +8,11 @@ from typing import Annotated, TypeVar, get_args
 
 from pydantic import BaseModel, BeforeValidator, JsonValue, ValidationError, model_validator
 
-from ..domain.base import ServiceName
-from ..domain.findings import FaultKind
-from ..domain.model_investigation import Citation, Conclusion, Confidence, Outcome, Role, SuggestedCause
-from ..reasoning.investigation.overview import Overview
-from ..views.model_report import REQUESTS_DIFFER
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.llm.investigation import Citation, Conclusion, Confidence, Outcome, Role, SuggestedCause
+from incident_commander.llm.investigation.briefing.overview import Overview
+from incident_commander.web.views.terminal.model_report import REQUESTS_DIFFER
 
 F = TypeVar("F", bound=BaseModel)
 

@@ -10,13 +10,14 @@ from dataclasses import dataclass, field
 
 from pydantic import JsonValue
 
-from ..agents.case import Case
-from ..domain.base import IncidentId, utc_now
-from ..domain.model_investigation import ModelInvestigation, Step
-from ..domain.usage import Usage
-from ..reasoning.answers_file import CONTEXT_LIMIT, Entry, request_digest
-from ..reasoning.chat import ANSWER
-from ..reasoning.investigation.overview import Overview
+from incident_commander.core.base import IncidentId, utc_now
+from incident_commander.core.llm.investigation import ModelInvestigation, Step
+from incident_commander.core.llm.usage import Usage
+from incident_commander.fixes.agents.case import Case
+from incident_commander.llm.answers_file import CONTEXT_LIMIT, Entry, request_digest
+from incident_commander.llm.chat import ANSWER
+from incident_commander.llm.investigation.briefing.overview import Overview
+
 from .stored_answers import StoredAnswer, stored_answer, words_in
 
 MIN_SHARE_OF_WORDS = 0.7

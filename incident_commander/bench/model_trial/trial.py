@@ -14,33 +14,34 @@ from typing import Literal
 
 from pydantic import TypeAdapter
 
-from ..actions.catalogue import load_catalogue
-from ..agents.case import Case
-from ..agents.model_fixes import possible_fixes
-from ..connections import ai_services_of
-from ..domain.alert import Alert
-from ..domain.base import Fingerprint, IncidentId, ServiceName
-from ..domain.findings import Diagnosis, Impact, Verdict
-from ..domain.incident import Incident
-from ..domain.model_investigation import ModelInvestigation, Step, SuggestedCause
-from ..domain.possible_fixes import PossibleFixes
-from ..domain.reasoning import Answered, Asked, Guarded
-from ..domain.settings import Settings, read_settings
-from ..domain.telemetry import AlertSignal, Observations
-from ..operating.logs import log_to_stderr
-from ..operating.saved_settings import with_saved_model
-from ..reasoning.ai_services import AiServices
-from ..reasoning.answers_file import NOT_RECORDED, Answers, RecordedChat, request_digest
-from ..reasoning.endpoints.endpoint import endpoint_of
-from ..reasoning.investigation.citations import Section
-from ..reasoning.investigation.investigator import Investigator, compared
-from ..reasoning.investigation.team_knowledge import TeamKnowledge
-from ..reasoning.masking import Masks
-from ..reasoning.ports import Guard
-from ..reasoning.reasoner import LOCAL
-from ..response.incident_tools import case_overview, recorded_tools
-from ..response.model_investigations import screened
-from ..store import Database, migrate
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import Fingerprint, IncidentId, ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis, Impact, Verdict
+from incident_commander.core.fixes.possible_fixes import PossibleFixes
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.investigation import ModelInvestigation, Step, SuggestedCause
+from incident_commander.core.llm.requests import Answered, Asked, Guarded
+from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.store import Database, migrate
+from incident_commander.core.telemetry import AlertSignal, Observations
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.from_model import possible_fixes
+from incident_commander.incidents.model.investigations import screened
+from incident_commander.incidents.model.tools import case_overview, recorded_tools
+from incident_commander.llm.ai_services import AiServices
+from incident_commander.llm.answers_file import NOT_RECORDED, Answers, RecordedChat, request_digest
+from incident_commander.llm.endpoints.endpoint import endpoint_of
+from incident_commander.llm.investigation.citations import Section
+from incident_commander.llm.investigation.investigator import Investigator, compared
+from incident_commander.llm.investigation.team_knowledge import TeamKnowledge
+from incident_commander.llm.masking import Masks
+from incident_commander.llm.ports import Guard
+from incident_commander.llm.reasoner import LOCAL
+from incident_commander.server.connections import ai_services_of
+from incident_commander.server.operating.logs import log_to_stderr
+from incident_commander.server.operating.saved_settings import with_saved_model
+
 from .stored_conclusions import CaseRequests, StoredConclusions
 
 _GUARDED, _RUNBOOKS = TypeAdapter(Guarded), TypeAdapter(tuple[Section, ...])

@@ -1,7 +1,7 @@
 """Enlarges the practice company by adding brands behind its gateway. Each brand has a copy of the shop's services."""
 
-from ...domain.base import ServiceName
-from ...sandbox.topology import Company, ServiceSpec
+from incident_commander.core.base import ServiceName
+from incident_commander.demo.simulator.topology import Company, ServiceSpec
 
 BRANDS = ("outlet", "garden", "sports", "books", "toys", "music")
 _FILE_STORE = ServiceName("media-store")

@@ -6,21 +6,22 @@ from collections.abc import Callable, Sequence
 import httpx
 import numpy as np
 
-from ...api.guards.gate import in_process
-from ...composition import Commander
-from ...domain.base import ServiceName, Value
-from ...domain.findings import FaultKind
-from ...domain.plan import ActionName
-from ...domain.practice import Course, Courses, TrueCause
-from ...domain.record import IncidentRecord
-from ...domain.telemetry import FloatArray
-from ...replay.run_report import RunReport
-from ...response.stage_context import load_record
-from ...sandbox import Assumptions, load_scenarios
-from ...sandbox.answers import NORMAL_SHARE, answer_on, finish
-from ...sandbox.courses import cost_usd
-from ...sandbox.load import stream
-from ...sandbox.topology import Company
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.practice import Course, Courses, TrueCause
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.demo.replay.run_report import RunReport
+from incident_commander.demo.simulator import Assumptions, load_scenarios
+from incident_commander.demo.simulator.hindsight.answers import NORMAL_SHARE, answer_on, finish
+from incident_commander.demo.simulator.hindsight.courses import cost_usd
+from incident_commander.demo.simulator.load import stream
+from incident_commander.demo.simulator.topology import Company
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.server.composition import Commander
+from incident_commander.web.api.guards.gate import in_process
+
 from ..practice import practising, watch_one
 
 DAYS_BETWEEN_PROBLEMS = 30

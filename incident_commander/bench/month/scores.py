@@ -6,11 +6,12 @@ from statistics import median
 
 import numpy as np
 
-from ...analysis.learning.calibration import wilson_interval
-from ...domain.base import Value
-from ...domain.plan import ActionName
-from ...domain.telemetry import FloatArray
-from ...sandbox.load import stream
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.demo.simulator.load import stream
+from incident_commander.diagnosis.learning.calibration import wilson_interval
+
 from .problems import Damage, Problem
 
 RESAMPLES = 2000

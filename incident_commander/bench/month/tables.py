@@ -2,7 +2,8 @@
 
 from collections.abc import Callable
 
-from ...domain.texts.wording import counted, usd
+from incident_commander.core.texts.wording import counted, usd
+
 from ..figures import table
 from .problems import DAYS_BETWEEN_PROBLEMS
 from .scores import Estimate, MonthScores
@@ -10,10 +11,11 @@ from .scores import Estimate, MonthScores
 PROMISED_MTTR_SECONDS = 150.0
 
 LEGEND = """\
-Simulated, with the assumed times and prices of sandbox/assumptions.toml. In brackets: the 95 % interval. Outage: over
-1 % of a minute's requests failed or were slow, or an intruder was at work. MTTR: from the first alert until customers
-are served normally, over the faults that were outages with all three. Each problem starts in a quiet company and is
-followed for 90 minutes after its alert, so the month with nobody looks better than it would be."""
+Simulated, with the assumed times and prices of demo/simulator/assumptions.toml. In brackets: the 95 % interval.
+Outage: over 1 % of a minute's requests failed or were slow, or an intruder was at work. MTTR: from the first alert
+until customers are served normally, over the faults that were outages with all three. Each problem starts in a
+quiet company and is followed for 90 minutes after its alert, so the month with nobody looks better than it would
+be."""
 
 
 def month_tables(scores: MonthScores) -> str:

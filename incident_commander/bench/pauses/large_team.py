@@ -7,14 +7,14 @@ from pathlib import Path
 
 import numpy as np
 
-from ...analysis.risks import assess
-from ...domain.base import ServiceName, utc_now
-from ...domain.risk import HISTORY, Capacity, Risk, TrackedRisk, risk_id
-from ...domain.settings import Settings
-from ...domain.telemetry import MetricSeries
-from ...operating.keys import database_of
-from ...store import migrate
-from ...store.risks import put_risk
+from incident_commander.core.base import ServiceName, utc_now
+from incident_commander.core.diagnosis.risk import HISTORY, Capacity, Risk, TrackedRisk, risk_id
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import migrate
+from incident_commander.core.store.repositories.risks import put_risk
+from incident_commander.core.telemetry import MetricSeries
+from incident_commander.diagnosis.risks import assess
+from incident_commander.server.operating.keys import database_of
 
 _PEOPLE_PER_ROTATION = 4
 _ZONES = ("Europe/Berlin", "America/New_York", "Asia/Tokyo")

@@ -15,7 +15,7 @@ from urllib.parse import urlsplit
 
 from ..chaos.installation import Worker
 from ..figures import Figure
-from ..large_body import cpu_seconds
+from ..performance.large_body import cpu_seconds
 from ..process_group import processes
 
 LIMIT_MS = 200.0

@@ -11,16 +11,17 @@ from typing import Any
 
 import httpx
 
-from ...api.on_call.editing import PATH as ROUTES
-from ...ui.on_call.editor_state import EditorState
-from ...ui.on_call.state import PATH as ON_CALL_PAGE
-from ..browser_tab import LOADED, Tab
+from incident_commander.web.api.on_call.editing import PATH as ROUTES
+from incident_commander.web.ui.on_call.editor_state import EditorState
+from incident_commander.web.ui.on_call.state import PATH as ON_CALL_PAGE
+
 from ..chaos.installation import Installation
 from ..chaos.servers import receiver
 from ..figures import Figure
-from ..http_load import Refusal
+from ..performance.browser_tab import LOADED, Tab
+from ..performance.http_load import Refusal
+from ..performance.served import WITHOUT_PAGES
 from ..process_group import wait_until
-from ..served import WITHOUT_PAGES
 from .large_team import LargeTeam
 from .probe import GIVE_UP_SECONDS, longest_pause
 

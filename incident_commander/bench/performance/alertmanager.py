@@ -8,7 +8,7 @@ from pathlib import Path
 
 import httpx
 
-from .process_group import ProcessGroup, free_port
+from ..process_group import ProcessGroup, free_port
 
 PROGRAM = "prometheus-alertmanager"
 _START_SECONDS = 30.0

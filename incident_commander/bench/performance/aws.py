@@ -11,9 +11,10 @@ from unittest.mock import patch
 
 from pydantic import BaseModel
 
-from ..aws import Aws
-from ..telemetry.aws.place import LIMITS, Place
-from .figures import Figure, figure, sample_lag
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.platforms.aws.telemetry.place import LIMITS, Place
+
+from ..figures import Figure, figure, sample_lag
 
 CALLS = 50
 ANSWER_SECONDS = 0.1

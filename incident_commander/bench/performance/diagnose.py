@@ -10,9 +10,10 @@ from pathlib import Path
 
 from pydantic import Field
 
-from ..domain.base import Value
-from ..views.case_report import CaseReport
-from .figures import Figure, figure
+from incident_commander.core.base import Value
+from incident_commander.web.views.terminal.case_report import CaseReport
+
+from ..figures import Figure, figure
 from .large_case import write_large_case
 from .large_cluster import FAULT, REPLICAS, write_large_cluster
 

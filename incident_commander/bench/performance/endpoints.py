@@ -17,10 +17,11 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from cryptography.x509.oid import NameOID
 
-from ..domain.base import JsonObject
-from .figures import Figure, figure
+from incident_commander.core.base import JsonObject
+
+from ..figures import Figure, figure
+from ..practice import practising
 from .ingest import ANSWER_LIMIT_MS, ENDPOINT, NotAccepted, alertmanager_body, quiet
-from .practice import practising
 
 _ACCOUNT, _REGION = "111122223333", "eu-west-1"
 _TOPIC = f"arn:aws:sns:{_REGION}:{_ACCOUNT}:bench"

@@ -18,14 +18,15 @@ import httpx
 import numpy as np
 from sqlalchemy import create_engine, text
 
-from ..api.guards.gate import in_process
-from ..composition import Commander, build, running
-from ..domain.base import utc_now
-from ..domain.settings import Settings
-from ..response.follow_up import AFTER, THEN_EVERY
-from ..response.last_check import last_check
-from ..store import workflow_url
-from ..store.url import sqlite_file
+from incident_commander.core.base import utc_now
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import workflow_url
+from incident_commander.core.store.url import sqlite_file
+from incident_commander.incidents.follow_up import AFTER, THEN_EVERY
+from incident_commander.incidents.last_check import last_check
+from incident_commander.server.composition import Commander, build, running
+from incident_commander.web.api.guards.gate import in_process
+
 from .prometheus import prometheus_with
 
 OPEN_INCIDENTS = 300

@@ -13,8 +13,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-from ..hosts import probe
-from .figures import Figure, figure
+from incident_commander.platforms.hosts import probe
+
+from ..figures import Figure, figure
 
 PROCESSES, SOCKETS, FILES, SERVICES = 200, 1_000, 1_900, 20
 """A typical host. /etc has about this many entries on a Debian server, and each service writes one log."""

@@ -8,9 +8,10 @@ from secrets import token_hex
 
 import httpx
 
-from ..api.incidents import IncidentPage
-from ..domain.base import JsonObject
-from .figures import Figure, figure
+from incident_commander.core.base import JsonObject
+from incident_commander.web.api.incidents.routes import IncidentPage
+
+from ..figures import Figure, figure
 
 ANSWER_LIMIT_MS = 50.0
 ENDPOINT = "/api/alerts/alertmanager"

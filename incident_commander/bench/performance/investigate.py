@@ -15,16 +15,17 @@ from pathlib import Path
 
 import httpx
 
-from ..agents.case import Case
-from ..domain.base import IncidentId, utc_now
-from ..domain.settings import Settings
-from ..domain.telemetry_summary import TelemetrySummary
-from ..operating.keys import database_of
-from ..response.summaries.storage import load_collected
-from ..response.summaries.summariser import Summariser
-from ..store import Database
-from .chaos import servers
-from .figures import Figure, figure, sample_lag
+from incident_commander.core.base import IncidentId, utc_now
+from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+from incident_commander.fixes.agents.case import Case
+from incident_commander.incidents.summaries.storage import load_collected
+from incident_commander.incidents.summaries.summariser import Summariser
+from incident_commander.server.operating.keys import database_of
+
+from ..chaos import servers
+from ..figures import Figure, figure, sample_lag
 from .large_window import FAILING, LargeWindow
 from .prometheus import prometheus_with
 from .served import served

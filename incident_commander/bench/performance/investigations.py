@@ -16,13 +16,14 @@ from pathlib import Path
 import httpx
 import psycopg
 
-from ..domain.base import utc_now
-from ..domain.texts.wording import counted
-from .chaos.installation import Installation
-from .figures import Figure, figure
+from incident_commander.core.base import utc_now
+from incident_commander.core.texts.wording import counted
+
+from ..chaos.installation import Installation
+from ..figures import Figure, figure
+from ..process_group import NeverHappened, wait_until
 from .growth import preloaded_prometheus
 from .large_body import cpu_seconds
-from .process_group import NeverHappened, wait_until
 
 QUERY_SECONDS = 0.2
 SERVICES = tuple(f"service-{number}" for number in range(20))

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import numpy as np
 
-from ..domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
 
 MINUTES = 24 * 60
 METRICS = (

@@ -10,8 +10,8 @@ from uuid import NAMESPACE_URL, uuid5
 
 from pydantic import JsonValue
 
-from ..domain.base import JsonObject
-from ..domain.cluster import KINDS
+from incident_commander.core.base import JsonObject
+from incident_commander.core.kubernetes import KINDS
 
 FAULT = "app-1", "routing_misconfiguration"
 """The expected answer: the name of the faulty service, and the kind of fault.

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import numpy as np
 
-from ..domain.base import ServiceName
-from ..domain.telemetry import LogRecord, MetricSeries, Observations, Window
-from ..response.observe import LOOKBACK
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import LogRecord, MetricSeries, Observations, Window
+from incident_commander.incidents.collecting.observe import LOOKBACK
 
 SERIES_PER_SERVICE, LINES_PER_SERVICE = 100, 10_000
 FAILING = ServiceName("service-0")

@@ -15,8 +15,8 @@ from pathlib import Path
 
 import httpx
 
-from .chaos import servers
-from .figures import Figure, figure
+from ..chaos import servers
+from ..figures import Figure, figure
 from .growth import OPEN_INCIDENTS, measure_growth
 from .large_body import measure_large_body
 from .served import Product, served

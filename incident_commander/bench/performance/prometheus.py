@@ -8,8 +8,8 @@ from pathlib import Path
 
 import httpx
 
-from .chaos.servers import START_SECONDS, NotInstalled
-from .process_group import ProcessGroup, free_port
+from ..chaos.servers import START_SECONDS, NotInstalled
+from ..process_group import ProcessGroup, free_port
 
 
 @contextmanager

@@ -14,8 +14,8 @@ from pathlib import Path
 
 import httpx
 
-from .chaos import servers
-from .process_group import ProcessGroup, free_port
+from ..chaos import servers
+from ..process_group import ProcessGroup, free_port
 
 SERVED_SECONDS = 300.0
 """The time limit for starting the server. The first start installs and builds the frontend."""

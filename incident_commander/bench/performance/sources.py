@@ -7,15 +7,16 @@ from collections.abc import Iterator
 from datetime import timedelta
 from pathlib import Path
 
-from ..domain.base import utc_now
-from ..domain.ports import SourceUnavailable
-from ..domain.risk import Capacities
-from ..domain.telemetry import Window, from_epoch
-from ..telemetry.log_parsing.records import fields_in
-from ..telemetry.loki import LokiAt, LokiSource
-from ..telemetry.prometheus import PrometheusAt, PrometheusSource
-from .chaos.servers import NotInstalled
-from .figures import Figure, figure
+from incident_commander.core.base import utc_now
+from incident_commander.core.diagnosis.risk import Capacities
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Window, from_epoch
+from incident_commander.telemetry.log_parsing.records import fields_in
+from incident_commander.telemetry.loki import LokiAt, LokiSource
+from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
+
+from ..chaos.servers import NotInstalled
+from ..figures import Figure, figure
 from .prometheus import prometheus_with
 
 FLEET_SERVICES = 1000

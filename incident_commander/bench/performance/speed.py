@@ -7,11 +7,12 @@ from secrets import token_hex
 
 import httpx
 
-from ..api.incidents import IncidentPage
-from .figures import Figure, figure
+from incident_commander.web.api.incidents.routes import IncidentPage
+
+from ..figures import Figure, figure
+from ..practice import WatchedRun, practising, watch
+from ..process_group import wait_until
 from .ingest import ENDPOINT, QUIET_SECONDS, alertmanager_body, ingest_figures
-from .practice import WatchedRun, practising, watch
-from .process_group import wait_until
 from .served import Product
 
 IDLE_SECONDS = 20.0

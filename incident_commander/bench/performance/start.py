@@ -7,11 +7,11 @@ import tempfile
 import time
 from pathlib import Path
 
-from .figures import Figure, figure
-from .process_group import ProcessGroup, free_port
+from ..figures import Figure, figure
+from ..process_group import ProcessGroup, free_port
 from .served import SERVED_SECONDS, ops_is_served
 
-CHECKOUT = Path(__file__).resolve().parents[2]
+CHECKOUT = Path(__file__).resolve().parents[3]
 
 
 class NoCheckout(Exception):

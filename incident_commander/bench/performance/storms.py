@@ -9,11 +9,12 @@ from secrets import token_hex
 
 import httpx
 
-from ..api.incidents import IncidentPage
-from .figures import Figure, figure
+from incident_commander.web.api.incidents.routes import IncidentPage
+
+from ..figures import Figure, figure
+from ..process_group import ProcessGroup
 from .http_load import post_all, post_at_rate
 from .ingest import ANSWER_LIMIT_MS, quiet
-from .process_group import ProcessGroup
 
 PATH = "/api/v2/alerts"
 """The path at which both Incident Commander and Alertmanager accept the same request bodies."""

@@ -12,16 +12,17 @@ from secrets import token_hex
 
 import httpx
 
-from ..domain.alert import SEVERITIES
-from ..domain.base import IncidentId, JsonObject, ServiceName
-from ..domain.event import EventKind, NewEvent
-from ..domain.incident import Incident
-from ..domain.settings import Settings
-from ..operating.keys import database_of
-from ..process import allow_many_connections
-from ..store import migrate
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.base import IncidentId, JsonObject, ServiceName
+from incident_commander.core.event import EventKind, NewEvent
+from incident_commander.core.incident import Incident
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import migrate
+from incident_commander.server.operating.keys import database_of
+from incident_commander.server.process import allow_many_connections
+
+from ..figures import Figure, figure
 from .browser_tab import Frame, Tab
-from .figures import Figure, figure
 from .ingest import ENDPOINT, alertmanager_body
 
 INTERACTING = 100

@@ -10,7 +10,7 @@ import io
 from dataclasses import dataclass
 from pathlib import Path
 
-from ..reading import BadData, read_text
+from ..input_files import BadData, read_text
 
 _ENDING = "_2k.log_structured.csv"
 _COLUMNS = ("Content", "EventId")

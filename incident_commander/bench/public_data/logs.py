@@ -13,7 +13,8 @@ from statistics import fmean, median
 
 from pydantic import JsonValue
 
-from ...analysis.logs.templates import mine_templates
+from incident_commander.diagnosis.logs.templates import mine_templates
+
 from ..figures import or_dash, table
 from .log_data import LabelledLog, read_labelled_logs
 

@@ -7,10 +7,11 @@ from pathlib import Path
 
 from pydantic import FiniteFloat, TypeAdapter
 
-from ...analysis.anomalies.streaming import StreamingDetector, score_series
-from ...domain.base import Value
+from incident_commander.core.base import Value
+from incident_commander.diagnosis.anomalies.streaming import StreamingDetector, score_series
+
 from ..figures import table
-from ..reading import BadData, read_json
+from ..input_files import BadData, read_json
 from .nab_corpus import LabelledSeries, read_corpus
 from .nab_scoring import best_threshold, judge_rows, nab_score
 from .nab_validation import CrossValidation, cross_validate, folder_of, sampling_of

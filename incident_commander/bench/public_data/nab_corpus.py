@@ -14,8 +14,9 @@ from pathlib import Path
 import numpy as np
 from pydantic import BaseModel, ConfigDict, Field, TypeAdapter
 
-from ...domain.telemetry import FloatArray
-from ..reading import BadData, read_json, read_text
+from incident_commander.core.telemetry import FloatArray
+
+from ..input_files import BadData, read_json, read_text
 
 _COLUMNS = ("timestamp", "value")
 

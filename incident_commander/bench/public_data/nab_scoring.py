@@ -13,7 +13,8 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+
 from .nab_corpus import CostMatrix, LabelledSeries
 
 _PROBATION_SHARE = 0.15

@@ -5,7 +5,8 @@ from dataclasses import replace
 
 import numpy as np
 
-from ...domain.base import Value
+from incident_commander.core.base import Value
+
 from .nab_corpus import CostMatrix, LabelledSeries
 from .nab_scoring import ScoredSeries, best_threshold, nab_score
 

@@ -15,11 +15,12 @@ from typing import Literal, get_args
 import numpy as np
 from pydantic import JsonValue
 
-from ...analysis.root_cause.origin.excess_errors import CallMetrics, Harm
-from ...analysis.root_cause.origin.localisation import Localisation, localise
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.root_cause.origin.excess_errors import CallMetrics, Harm
+from incident_commander.diagnosis.root_cause.origin.localisation import Localisation, localise
+
 from ..figures import or_dash, table
-from ..reading import BadData
+from ..input_files import BadData
 from .petshop_data import SPLITS, MetricTable, PetShopScenario, Split, Target, read_petshop
 
 TargetMetric = Literal["latency", "availability"]

@@ -14,8 +14,9 @@ from typing import Literal
 import numpy as np
 from pydantic import BaseModel, TypeAdapter
 
-from ...domain.telemetry import FloatArray
-from ..reading import BadData, read_json, read_text
+from incident_commander.core.telemetry import FloatArray
+
+from ..input_files import BadData, read_json, read_text
 
 Split = Literal["train", "test"]
 SPLITS: tuple[Split, ...] = ("train", "test")

@@ -11,10 +11,11 @@ from statistics import fmean
 
 from pydantic import BaseModel, JsonValue, TypeAdapter
 
-from ...telemetry.case_folder import CaseFolderError
-from ...views.case_report import NO_COMMIT, CaseReport, diagnose_folder
+from incident_commander.telemetry.case_folder import CaseFolderError
+from incident_commander.web.views.terminal.case_report import NO_COMMIT, CaseReport, diagnose_folder
+
 from ..figures import table
-from ..reading import BadData, read_json
+from ..input_files import BadData, read_json
 
 _TRUTH = "ground_truth.json"
 _SHORTEST_SHA = 7

@@ -10,17 +10,17 @@ from dataclasses import dataclass
 from itertools import combinations
 from random import Random
 
-from ..actions.catalogue import OutOfBounds, load_catalogue
-from ..consensus.faults import FAULT_KINDS
-from ..consensus.rule import rule
-from ..domain.ballot import VOTERS, Certificate, Voter
-from ..domain.fault import VoterFault
-from ..domain.plan import Action, Plan
-from ..domain.practice import TrueCause
-from ..replay.gate import SimulatedGate
-from ..replay.rebuilding import RebuiltIncident, observe_run, rebuild
-from ..replay.voting import Decision, VoteReplay
-from ..sandbox.answers import answer_on, finish
+from incident_commander.core.fixes.ballot import VOTERS, Certificate, Voter
+from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.practice import TrueCause
+from incident_commander.demo.replay.gate import SimulatedGate
+from incident_commander.demo.replay.rebuilding import RebuiltIncident, observe_run, rebuild
+from incident_commander.demo.replay.voting import Decision, VoteReplay
+from incident_commander.demo.simulator.hindsight.answers import answer_on, finish
+from incident_commander.fixes.catalogue import OutOfBounds, load_catalogue
+from incident_commander.fixes.consensus.faults import FAULT_KINDS
+from incident_commander.fixes.consensus.rule import rule
 
 Faulty = tuple[tuple[Voter, VoterFault], ...]
 MOST_FAULTY = 2

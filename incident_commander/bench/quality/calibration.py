@@ -11,16 +11,17 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 
-from ..agents.diagnosis import CONFIRMED, LIKELY, diagnose
-from ..analysis.forecast.limits import time_to_limit
-from ..analysis.learning.calibration import Band, LogOdds
-from ..analysis.learning.calibration_report import CalibrationReport, SourceReport
-from .causes.sets import LabelledCase, LabelledSet, sets_in
+from incident_commander.diagnosis.forecast.limits import time_to_limit
+from incident_commander.diagnosis.learning.calibration import Band, LogOdds
+from incident_commander.diagnosis.learning.calibration_report import CalibrationReport, SourceReport
+from incident_commander.fixes.agents.diagnosis import CONFIRMED, LIKELY, diagnose
+
+from ..causes.sets import LabelledCase, LabelledSet, sets_in
+from ..figures import table
+from ..input_files import BadData
 from .diagnoses import Diagnosed
-from .figures import table
 from .forecast import ask
 from .forecast_series import LimitedSeries, given, simulated
-from .reading import BadData
 from .reliability import Stated, banded, fit_log_odds, mapped, reliability
 from .variations import FEWER_FACTS, Question
 

@@ -7,14 +7,15 @@ from multiprocessing import get_context
 
 from pydantic import Field
 
-from ..analysis.learning.calibration import wilson_interval
-from ..consensus.faults import FAULT_KINDS
-from ..consensus.rule import rule
-from ..domain.ballot import VOTERS, Voter
-from ..domain.base import Value
-from ..sandbox.scenarios import load_scenarios
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.ballot import VOTERS, Voter
+from incident_commander.demo.simulator.scenarios import load_scenarios
+from incident_commander.diagnosis.learning.calibration import wilson_interval
+from incident_commander.fixes.consensus.faults import FAULT_KINDS
+from incident_commander.fixes.consensus.rule import rule
+
+from ..figures import seeds_tried, table
 from .ballot_trials import MOST_FAULTY, Ballotted, Trial, try_incident
-from .figures import seeds_tried, table
 
 SEEDS = 36
 """The number of seeds for each scenario. This gives 216 simulations, nearly all of which raise an alarm."""

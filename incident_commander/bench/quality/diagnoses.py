@@ -11,17 +11,18 @@ from statistics import fmean, median
 
 from pydantic import Field
 
-from ..agents import diagnosis
-from ..domain.base import ServiceName, Value
-from ..domain.findings import FaultKind, Hypothesis, Impact
-from ..domain.telemetry import Signal, Window
-from ..response.observe import LOOKBACK
-from ..sandbox.answers import Course, finish
-from ..sandbox.rehearsal import SIMULATED, observe
-from ..sandbox.scenarios import Episode, draw, load_scenarios, scenario_named
-from ..sandbox.topology import load_company
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.findings import FaultKind, Hypothesis, Impact
+from incident_commander.core.telemetry import Signal, Window
+from incident_commander.demo.simulator.hindsight.answers import Course, finish
+from incident_commander.demo.simulator.hindsight.rehearsal import SIMULATED, observe
+from incident_commander.demo.simulator.scenarios import Episode, draw, load_scenarios, scenario_named
+from incident_commander.demo.simulator.topology import load_company
+from incident_commander.fixes.agents import diagnosis
+from incident_commander.incidents.collecting.observe import LOOKBACK
+
+from ..figures import seeds_tried, table
 from . import variations
-from .figures import seeds_tried, table
 from .scenarios import OUTCOMES, CauseSummary, Outcome, VerdictCount, cause_columns, count_verdicts
 
 _PATIENCE_SECONDS = 3 * 3600.0

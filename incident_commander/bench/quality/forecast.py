@@ -7,10 +7,11 @@ from statistics import median
 
 from pydantic import JsonValue
 
-from ..analysis.forecast.limits import Forecast, time_to_limit
-from ..domain.base import Value
-from ..domain.telemetry import FloatArray
-from .figures import or_dash, table
+from incident_commander.core.base import Value
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.forecast.limits import Forecast, time_to_limit
+
+from ..figures import or_dash, table
 from .forecast_peers import last_value, linear
 from .forecast_series import FAMILIES, Direction, LimitedSeries, given, simulated
 

@@ -4,9 +4,10 @@ from statistics import NormalDist
 
 import numpy as np
 
-from ..analysis.anomalies.deviations import clean
-from ..analysis.forecast.limits import Forecast
-from ..domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.anomalies.deviations import clean
+from incident_commander.diagnosis.forecast.limits import Forecast
+
 from .forecast_series import Direction
 
 _NORMAL = NormalDist()

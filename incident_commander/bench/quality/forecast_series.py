@@ -12,10 +12,11 @@ from typing import Literal
 
 import numpy as np
 
-from ..analysis.anomalies.medians import running_median
-from ..domain.telemetry import FloatArray
-from .public_data.nab_corpus import read_series
-from .reading import BadData
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.anomalies.medians import running_median
+
+from ..input_files import BadData
+from ..public_data.nab_corpus import read_series
 
 Direction = Literal["above", "below"]
 Course = tuple[FloatArray, float]

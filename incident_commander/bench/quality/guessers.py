@@ -7,12 +7,12 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from statistics import fmean
 
-from ..actions.catalogue import Catalogue
-from ..domain.alert import Alert
-from ..domain.base import ServiceName
-from ..domain.plan import ActionName
-from ..domain.practice import TrueCause
-from ..domain.telemetry import Topology
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.practice import TrueCause
+from incident_commander.core.telemetry import Topology
+from incident_commander.fixes.catalogue import Catalogue
 
 Choice = tuple[ActionName, ServiceName] | None
 """An action with its target, or None to do nothing and notify a person."""

@@ -15,24 +15,41 @@ from datetime import UTC, datetime
 from statistics import fmean, median
 from typing import Literal
 
-from ..agents import detection, diagnosis
-from ..analysis.learning import similar_incidents as recollection
-from ..analysis.learning.calibration import Z95
-from ..analysis.learning.similar_incidents import symptoms_of
-from ..consensus.rule import rule
-from ..domain.base import Value
-from ..domain.findings import Verdict
-from ..domain.memory import NOTHING_RECALLED, Cause, Correction, Memory, Proof, Recalled, Remembered, Tried
-from ..domain.plan import Action, Plan
-from ..domain.practice import TrueCause
-from ..domain.reasoning import Outcome
-from ..domain.telemetry import Signal
-from ..replay.gate import SimulatedGate
-from ..replay.rebuilding import RebuiltIncident, VisibleState, Withheld, keep_back, observe_run, rebuild
-from ..replay.voting import VoteReplay
-from ..sandbox.answers import answer_on, finish
-from ..sandbox.scenarios import load_scenarios
-from .figures import or_dash, seeds_tried, table
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import Verdict
+from incident_commander.core.diagnosis.memory import (
+    NOTHING_RECALLED,
+    Cause,
+    Correction,
+    Memory,
+    Proof,
+    Recalled,
+    Remembered,
+    Tried,
+)
+from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.llm.requests import Outcome
+from incident_commander.core.practice import TrueCause
+from incident_commander.core.telemetry import Signal
+from incident_commander.demo.replay.gate import SimulatedGate
+from incident_commander.demo.replay.rebuilding import (
+    RebuiltIncident,
+    VisibleState,
+    Withheld,
+    keep_back,
+    observe_run,
+    rebuild,
+)
+from incident_commander.demo.replay.voting import VoteReplay
+from incident_commander.demo.simulator.hindsight.answers import answer_on, finish
+from incident_commander.demo.simulator.scenarios import load_scenarios
+from incident_commander.diagnosis.learning import similar_incidents as recollection
+from incident_commander.diagnosis.learning.calibration import Z95
+from incident_commander.diagnosis.learning.similar_incidents import symptoms_of
+from incident_commander.fixes.agents import detection, diagnosis
+from incident_commander.fixes.consensus.rule import rule
+
+from ..figures import or_dash, seeds_tried, table
 
 Arm = Literal["without", "outcomes", "told"]
 ARMS: tuple[Arm, ...] = ("without", "outcomes", "told")

@@ -5,17 +5,18 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import numpy as np
 
-from ..agents.diagnosis import diagnose
-from ..analysis.learning.fitting import Example
-from ..analysis.learning.local_weights import learn_weights, likeliest_rows
-from ..analysis.weights import Weights
-from ..domain.base import Value
-from ..domain.telemetry import FloatArray
-from .causes.ablation import outcome
-from .causes.run import fit_on_sets
-from .causes.sets import PRACTICE, LabelledSet
-from .figures import table
-from .reading import BadData
+from incident_commander.core.base import Value
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.learning.fitting import Example
+from incident_commander.diagnosis.learning.local_weights import learn_weights, likeliest_rows
+from incident_commander.diagnosis.weights import Weights
+from incident_commander.fixes.agents.diagnosis import diagnose
+
+from ..causes.ablation import outcome
+from ..causes.run import fit_on_sets
+from ..causes.sets import PRACTICE, LabelledSet
+from ..figures import table
+from ..input_files import BadData
 
 LABELS = (5, 10, 20)
 """The numbers of labelled incidents to learn from."""

@@ -6,8 +6,8 @@ from itertools import pairwise
 
 import numpy as np
 
-from ..analysis.learning.calibration import Band, LogOdds, Reliability
-from ..domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.learning.calibration import Band, LogOdds, Reliability
 
 _CLOSEST = 1e-4
 """The minimum distance of a probability from 0 and 1. Values are clipped so that their log odds are finite."""

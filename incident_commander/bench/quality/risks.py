@@ -8,11 +8,12 @@ from datetime import UTC, datetime
 import numpy as np
 from numpy.random import Generator
 
-from ..analysis.risks import assess
-from ..domain.base import ServiceName, Value
-from ..domain.risk import Capacity, Risk
-from ..domain.telemetry import FloatArray, MetricSeries
-from .figures import or_dash, table
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.risk import Capacity, Risk
+from incident_commander.core.telemetry import FloatArray, MetricSeries
+from incident_commander.diagnosis.risks import assess
+
+from ..figures import or_dash, table
 
 Pattern = Callable[[Generator], FloatArray]
 _EPOCH = 1_772_409_600.0

@@ -3,15 +3,16 @@
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from ..agents.diagnosis import diagnose
-from ..domain.base import Value
-from ..sandbox.scenarios import draw, load_scenarios
-from ..sandbox.topology import load_company
-from ..telemetry.case_folder import CaseFolderError, read_case
-from ..views.case_report import diagnosis_input
+from incident_commander.core.base import Value
+from incident_commander.demo.simulator.scenarios import draw, load_scenarios
+from incident_commander.demo.simulator.topology import load_company
+from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.telemetry.case_folder import CaseFolderError, read_case
+from incident_commander.web.views.terminal.case_report import diagnosis_input
+
+from ..figures import table
+from ..input_files import BadData
 from .diagnoses import at_first_alarm
-from .figures import table
-from .reading import BadData
 from .variations import FEWER_FACTS, SAME_FACTS, Question, alias
 
 GOAL = 0.9

@@ -8,14 +8,15 @@ from typing import Literal, get_args
 
 import numpy as np
 
-from ..actions.catalogue import Catalogue
-from ..domain.base import Value
-from ..domain.telemetry import Signal
-from ..replay.case_results import CaseResult, CaseResults, ending_of, figures_of
-from ..replay.run_report import RunReport
-from .figures import or_dash, seeds_tried, table
+from incident_commander.core.base import Value
+from incident_commander.core.telemetry import Signal
+from incident_commander.demo.replay.case_results import CaseResult, CaseResults, ending_of, figures_of
+from incident_commander.demo.replay.run_report import RunReport
+from incident_commander.fixes.catalogue import Catalogue
+
+from ..figures import or_dash, seeds_tried, table
+from ..practice import WatchedRun
 from .guessers import oldest_alert_guess, random_guess
-from .practice import WatchedRun
 
 CAUSES_LEGEND = """\
 service: share of all runs in which the service at fault was named, or rightly none. and kind: the kind of fault was

@@ -14,12 +14,12 @@ from typing import TypeVar
 
 import numpy as np
 
-from ..analysis.meaning.lexicon import words_in
-from ..analysis.root_cause.reading import IncidentReading
-from ..domain.base import ServiceName
-from ..domain.findings import Impact
-from ..domain.telemetry import MetricSeries, Observations, Signal, Topology
-from ..replay.rebuilding import Withheld, remaining
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Impact
+from incident_commander.core.telemetry import MetricSeries, Observations, Signal, Topology
+from incident_commander.demo.replay.rebuilding import Withheld, remaining
+from incident_commander.diagnosis.meaning.lexicon import words_in
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
 
 T = TypeVar("T")
 

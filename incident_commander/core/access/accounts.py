@@ -5,11 +5,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
-from ..domain.event import INSTALLATION, NewEvent
+from ..event import INSTALLATION, NewEvent
 from ..store import Database, Unit
-from ..store.accounts import Account, Credential
 from ..store.encrypted import EncryptedValues
-from ..store.personal_channels import expire_devices, put_encrypted_channels
+from ..store.repositories.accounts import Account, Credential
+from ..store.repositories.personal_channels import expire_devices, put_encrypted_channels
 from .authenticator import LONGEST_NAME, Operator, Unauthenticated
 from .holders import approvers, roles_of
 from .passwords import hash_password

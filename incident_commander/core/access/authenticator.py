@@ -3,8 +3,8 @@
 import hmac
 from dataclasses import dataclass
 
-from ..domain.base import Digest
-from ..domain.log_access import LogAccess
+from ..base import Digest
+from ..privacy.log_access import LogAccess
 from .attempts import Attempts
 from .rights import RIGHTS, Rights
 from .token import LONGEST, KeptToken, TokenSource, digest_of

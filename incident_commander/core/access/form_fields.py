@@ -5,7 +5,7 @@ from typing import Annotated
 
 from pydantic import AfterValidator, StringConstraints
 
-from ..domain.base import UtcDatetime
+from ..base import UtcDatetime
 from .reason import reason_of
 
 LONGEST_QUIET = timedelta(days=366)

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from ..store.accounts import Account
+from ..store.repositories.accounts import Account
 from .rights import Right, Rights, Teams
 
 GroupRoles = Mapping[str, Sequence[str]]

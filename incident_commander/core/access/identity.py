@@ -7,10 +7,10 @@ from datetime import UTC, datetime, timedelta
 from sqlalchemy.exc import SQLAlchemyError
 from starlette.requests import HTTPConnection
 
-from ..domain.base import Digest
-from ..domain.settings import BadSettings, Settings
+from ..base import Digest
+from ..settings import BadSettings, Settings
 from ..store import Database, DatabaseClosed
-from ..store.accounts import Account
+from ..store.repositories.accounts import Account
 from .accounts import MOST_OF_A_KIND, PREFIXES, Accounts, BadAccount, issue, of_kind, record
 from .attempts import CLIENT_BURST, CLIENT_SECONDS, ClientLimit, TooManyAttempts
 from .authenticator import Authenticator, Operator, Unauthenticated

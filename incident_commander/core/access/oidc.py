@@ -13,8 +13,8 @@ from authlib.integrations.starlette_client import OAuth
 from authlib.oauth2.claims import ClaimsOption
 from joserfc.errors import JoseError
 
-from ..domain.settings import BadSettings, Settings
-from ..store.accounts import Account
+from ..settings import BadSettings, Settings
+from ..store.repositories.accounts import Account
 from .authenticator import Unauthenticated
 from .bind import is_loopback
 from .overview import account_url

@@ -1,7 +1,7 @@
 """Checks whether unauthenticated senders can submit alerts. `doctor` and the startup warning use the result."""
 
-from ..domain.health import HealthRow
-from ..domain.settings import Settings
+from ..health import HealthRow
+from ..settings import Settings
 from .origins import find_network_host
 
 _REMEDY = """set IC_ALERT_SECRETS='{"default": "SECRET"}' after giving that secret to every sender"""

@@ -1,7 +1,7 @@
 """Decides what visitors may read, and checks whether that needs a warning in `doctor`, the log and the Setup page."""
 
-from ..domain.health import HealthRow
-from ..domain.settings import Settings
+from ..health import HealthRow
+from ..settings import Settings
 from .origins import find_network_host
 
 NAME = "sign-in"

@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 
 from starlette.requests import HTTPConnection
 
-from ..domain.settings import Settings
+from ..settings import Settings
 from .bind import is_loopback
 
 _PRIVATE_DOMAINS = (".internal", ".svc", ".cluster.local", ".home.arpa")

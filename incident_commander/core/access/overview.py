@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Literal
 
-from ..domain.base import UtcDatetime, Value
-from ..domain.settings import Settings
-from ..store.accounts import Account
+from ..base import UtcDatetime, Value
+from ..settings import Settings
+from ..store.repositories.accounts import Account
 from .accounts import Accounts
 from .authenticator import Operator
 from .rights import Rights, parse_roles

@@ -4,9 +4,9 @@ import hmac
 import secrets
 from datetime import UTC, datetime, timedelta
 
-from ..domain.base import Digest, UtcDatetime, Value
+from ..base import Digest, UtcDatetime, Value
 from ..store import Database
-from ..store.accounts import Account, Credential
+from ..store.repositories.accounts import Account, Credential
 from .accounts import BadAccount, record
 from .authenticator import Operator, Unauthenticated
 from .token import digest_of

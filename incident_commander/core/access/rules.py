@@ -4,8 +4,8 @@ from functools import cache
 from pathlib import Path
 from typing import Literal
 
-from ..domain.base import Value
-from ..domain.files.toml import read_toml
+from ..base import Value
+from ..files.toml import read_toml
 from .rights import Right
 
 Over = Literal["all", "any", "incident", "both incidents", "target", "service", "silence", "risk", "kill switch"]

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from pydantic import SecretStr
 from starlette.requests import HTTPConnection
 
-from ..domain.settings import BadSettings
+from ..settings import BadSettings
 from .authenticator import Unauthenticated
 from .token import SHORTEST
 

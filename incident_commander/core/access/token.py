@@ -15,7 +15,7 @@ from typing import Protocol
 
 from pydantic import Field, SecretStr, ValidationError
 
-from ..domain.base import Digest, UtcDatetime, Value
+from ..base import Digest, UtcDatetime, Value
 
 FILE = "operator-token.json"
 """The name of the file that holds the token's hash. The file is in the same folder as the voters' keys."""

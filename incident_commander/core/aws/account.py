@@ -9,9 +9,9 @@ from typing import Literal
 
 from pydantic import Field
 
-from .base import ServiceName, UtcDatetime, Value
-from .fault_kinds import FaultKind
-from .texts.secret_patterns import HIDDEN
+from ..base import ServiceName, UtcDatetime, Value
+from ..diagnosis.fault_kinds import FaultKind
+from ..privacy.secret_patterns import HIDDEN
 
 _SKEW = timedelta(seconds=30)
 """How far the clocks of AWS and of this server may differ."""
@@ -175,7 +175,7 @@ class Resource(Value):
     """A resource in an AWS account.
 
     Attributes:
-        kind: The type of resource, such as `lambda_function`. The types are in `telemetry/aws/resource_types/`.
+        kind: The type of resource, such as `lambda_function`. The types are in `platforms/aws/resource_types/`.
         noun: The type in words, such as `Lambda function`.
         id: Its ARN or, if it has none, its ID.
         aliases: Its other identifiers, such as host names. A name has the prefix of its API, as in `lambda:cart`.

@@ -5,9 +5,9 @@ from collections.abc import Iterator
 
 from pydantic import JsonValue
 
-from .texts.redaction import redact_secrets
-from .texts.secret_patterns import HIDDEN
-from .texts.variables import public_part
+from ..privacy.redaction import redact_secrets
+from ..privacy.secret_patterns import HIDDEN
+from ..privacy.variables import public_part
 
 _Field = tuple[str, str, JsonValue, bool]
 """The part that a field belongs to, its name, its value, and whether it is an environment variable."""

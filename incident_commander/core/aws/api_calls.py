@@ -10,14 +10,14 @@ from pathlib import Path
 import jmespath
 from pydantic import JsonValue
 
+from ..base import ServiceName, Value
+from ..files.toml import load_toml
+from ..privacy.redaction import redact_secrets
+from ..privacy.secret_patterns import HIDDEN
+from ..telemetry import Change, ChangeKind
+from ..texts.wording import counted, one_line
 from .account import ApiCall, Edit
 from .account_fields import canonical, settings_in
-from .base import ServiceName, Value
-from .files.toml import load_toml
-from .telemetry import Change, ChangeKind
-from .texts.redaction import redact_secrets
-from .texts.secret_patterns import HIDDEN
-from .texts.wording import counted, one_line
 
 UNKNOWN_CALL = "Change"
 """What a summary calls a change whose API call is not known."""

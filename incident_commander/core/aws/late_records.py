@@ -2,8 +2,8 @@
 
 from datetime import datetime, timedelta
 
-from .base import UtcDatetime, Value
-from .telemetry import Gap
+from ..base import UtcDatetime, Value
+from ..telemetry import Gap
 
 USUAL_DELAY = timedelta(minutes=6)
 """CloudTrail delivers a call after about five minutes, and a five-minute metric arrives a minute after its period."""

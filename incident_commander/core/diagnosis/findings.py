@@ -5,11 +5,11 @@ from typing import Literal
 
 from pydantic import Field
 
-from .base import Digest, ServiceName, UtcDatetime, Value
+from ..aws.late_records import LateRecords
+from ..base import Digest, ServiceName, UtcDatetime, Value
+from ..provenance import Provenance
+from ..telemetry import Change, Gap, Signal
 from .fault_kinds import FaultKind as FaultKind
-from .late_records import LateRecords
-from .provenance import Provenance
-from .telemetry import Change, Gap, Signal
 
 Verdict = Literal["confirmed", "likely", "inconclusive"]
 Remediation = Literal[

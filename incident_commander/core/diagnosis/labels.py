@@ -2,7 +2,7 @@
 
 from pydantic import Field
 
-from .base import ServiceName, UtcDatetime, Value
+from ..base import ServiceName, UtcDatetime, Value
 from .findings import FaultKind
 
 

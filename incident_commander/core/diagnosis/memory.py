@@ -7,14 +7,14 @@ from typing import Literal, Self
 
 from pydantic import Field, model_validator
 
-from .ballot import Voter
-from .base import IncidentId, RunId, ServiceName, UtcDatetime, Value
+from ..base import IncidentId, RunId, ServiceName, UtcDatetime, Value
+from ..fixes.ballot import Voter
+from ..fixes.plan import ActionName
+from ..incident import IncidentStatus
+from ..llm.requests import Outcome
+from ..telemetry import TESTIMONY
+from ..traits import World
 from .findings import Evidence, FaultKind, Probability, Verdict
-from .incident import IncidentStatus
-from .plan import ActionName
-from .reasoning import Outcome
-from .telemetry import TESTIMONY
-from .traits import World
 
 MemoryMode = Literal["own", "shared", "off"]
 """The setting that determines which past incidents are recalled for a new incident.

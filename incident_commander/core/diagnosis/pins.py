@@ -3,8 +3,8 @@
 from collections.abc import Collection
 from datetime import datetime
 
-from .base import UtcDatetime, Value
-from .telemetry import Window
+from ..base import UtcDatetime, Value
+from ..telemetry import Window
 from .telemetry_summary import Item
 
 

@@ -9,10 +9,10 @@ from typing import Literal, Protocol, runtime_checkable
 
 from pydantic import Field
 
-from .alert import REPLACED_SERVICE
-from .base import IncidentId, ServiceName, UtcDatetime, Value
+from ..alert import REPLACED_SERVICE
+from ..base import IncidentId, ServiceName, UtcDatetime, Value
+from ..telemetry import Gap, MetricSeries, Window
 from .findings import Cure, Defect, Probability
-from .telemetry import Gap, MetricSeries, Window
 
 HISTORY = timedelta(days=14)
 """How much of a resource's history a forecast is based on."""

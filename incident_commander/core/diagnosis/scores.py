@@ -1,6 +1,6 @@
 """Defines the scores that record whether an incident's predictions came true."""
 
-from .base import Digest, Value
+from ..base import Digest, Value
 from .findings import PredictionOutcome
 
 

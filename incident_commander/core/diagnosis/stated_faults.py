@@ -3,12 +3,12 @@
 from collections.abc import Sequence
 from typing import Literal
 
-from .base import ServiceName
+from ..base import ServiceName
+from ..llm.investigation import ModelInvestigation
+from ..texts.model_texts import without_untrusted_name
 from .findings import Diagnosis
 from .labels import CauseLabel, StatedFault
 from .memory import Cause
-from .model_investigation import ModelInvestigation
-from .texts.model_texts import without_untrusted_name
 
 Review = Literal["confirmed", "corrected"]
 

@@ -9,9 +9,9 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from .base import ServiceName, UtcDatetime, Value
-from .provenance import Provenance
-from .telemetry import Gap, MetricTrace, Window
+from ..base import ServiceName, UtcDatetime, Value
+from ..provenance import Provenance
+from ..telemetry import Gap, MetricTrace, Window
 
 LogTrend = Literal["new", "rising", "stopped", "usual"]
 EventKind = Literal["deploy", "commit", "flag", "config", "scaling", "restart", "host"]

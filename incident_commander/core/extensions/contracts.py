@@ -10,11 +10,11 @@ from typing import Literal, Protocol, get_args, runtime_checkable
 
 from pydantic import JsonValue
 
-from ..domain.alert import Severity
-from ..domain.base import JsonObject
-from ..domain.findings import FaultKind
-from ..domain.plan import Action, ActionName
-from ..domain.telemetry import Observations
+from ..alert import Severity
+from ..base import JsonObject
+from ..diagnosis.findings import FaultKind
+from ..fixes.plan import Action, ActionName
+from ..telemetry import Observations
 
 Options = Mapping[str, str]
 """A plugin's options, taken from its entry in `IC_PLUGIN_OPTIONS`. The mapping is empty if there is no entry."""

@@ -13,8 +13,8 @@ from functools import cache
 from importlib.metadata import EntryPoint, distributions
 from typing import Literal, get_args
 
-from ..domain.files.toml import TomlError, read_toml
-from ..domain.settings import PROJECT
+from ..files.toml import TomlError, read_toml
+from ..settings import PROJECT
 
 Group = Literal["alert_sources", "telemetry_sources", "evidence_rules", "action_executors"]
 GROUPS: tuple[Group, ...] = get_args(Group)

@@ -7,10 +7,10 @@ from functools import cache
 from pathlib import Path
 from typing import get_args
 
-from ..domain.alert import DECLARED_SOURCE
-from ..domain.plan import ActionName
-from ..domain.plugins import PluginChoice
-from ..domain.settings import Settings
+from ..alert import DECLARED_SOURCE
+from ..fixes.plan import ActionName
+from ..settings import Settings
+from .choice import PluginChoice
 from .contracts import ActionExecutor, AlertSource, Controller, EvidenceRule, Options, TelemetrySource
 from .entry_points import GROUPS, Declared, Group, built_in_references, declared, load, package_name
 from .plugin import Plugin, PluginFailed

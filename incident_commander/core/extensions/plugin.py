@@ -10,9 +10,9 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import TypeVar
 
-from ..domain.ports import CallFailed
-from ..domain.texts.redaction import redact_secrets
-from ..domain.texts.secret_patterns import HIDDEN
+from ..ports import CallFailed
+from ..privacy.redaction import redact_secrets
+from ..privacy.secret_patterns import HIDDEN
 from .contracts import Options
 from .entry_points import Declared
 

@@ -1,8 +1,8 @@
 """Describes each installed plugin for `doctor` and /health."""
 
-from ..domain.health import HealthRow
-from ..domain.settings import Settings
-from ..domain.texts.wording import full_stop
+from ..health import HealthRow
+from ..settings import Settings
+from ..texts.wording import full_stop
 from .entry_points import GROUPS, Declared, Group, declared, package_name
 from .loading import is_disabled, name_problem, plugins_of
 from .plugin import Plugin

@@ -7,7 +7,7 @@ from pathlib import Path
 from dotenv import dotenv_values
 from dotenv.parser import parse_stream
 
-from ..files.text import plain_text
+from .text import plain_text
 
 _CURLY_QUOTED = re.compile(r"^([^=\n]*=[ \t]*)[\u201c\u201e\u2018](.*)[\u201d\u201c\u2019][ \t]*$", re.MULTILINE)
 _ONLY_A_COMMENT = re.compile(r"^([\w \t]*=)[ \t]+#[ \t].*$", re.MULTILINE)

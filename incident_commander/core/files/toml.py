@@ -11,8 +11,8 @@ from typing import Any, TypeVar, get_args
 from pydantic import BaseModel, ValidationError
 from pydantic_core import ErrorDetails
 
-from ..texts.toml_text import line_of, nearest
 from .text import plain_text
+from .toml_text import line_of, nearest
 
 MOST_BYTES = 4 * 1024 * 1024
 _CAUSES = (

@@ -7,10 +7,10 @@ has its own `approval.requested` event, which never changes, and its own plan di
 from dataclasses import dataclass
 from datetime import datetime
 
-from .base import Digest
-from .event import Event, EventKind
+from ..base import Digest
+from ..event import Event, EventKind
+from ..record import IncidentRecord
 from .plan import ApprovalAnswer, ApprovalRequest, Plan, Proposal, is_same_fix, is_same_step
-from .record import IncidentRecord
 
 OPTION_EVENTS: tuple[EventKind, ...] = (
     "approval.requested", "approval.answered", "incident.status_changed", "order.given",

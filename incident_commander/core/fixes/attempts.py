@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass
 
+from ..record import IncidentRecord
 from .plan import Action, CheckOutcome, Receipt
-from .record import IncidentRecord
 
 
 @dataclass(frozen=True, slots=True)

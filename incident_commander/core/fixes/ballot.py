@@ -4,8 +4,8 @@ from typing import Literal
 
 from pydantic import Field
 
-from .base import Digest, IncidentId, UtcDatetime, Value
-from .reason_codes import ReasonCode
+from ..base import Digest, IncidentId, UtcDatetime, Value
+from ..reason_codes import ReasonCode
 
 Voter = Literal["detection", "diagnosis", "prediction", "resolution", "communication"]
 AgentName = Literal["detection", "diagnosis", "prediction", "resolution", "communication", "verification"]

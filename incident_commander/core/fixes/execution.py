@@ -2,7 +2,7 @@
 
 from typing import Literal
 
-from .base import JsonObject, UtcDatetime, Value
+from ..base import JsonObject, UtcDatetime, Value
 from .plan import Action, Ended, Receipt
 
 Outcome = Literal["under_way"] | Ended

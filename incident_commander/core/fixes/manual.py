@@ -5,12 +5,12 @@ from typing import Literal, Self
 
 from pydantic import Field
 
-from .alert import Severity, is_worse
-from .base import IncidentId, UtcDatetime, Value
-from .incident import Incident
-from .matchers import Matchers, parse_matchers
+from ..alert import Severity, is_worse
+from ..base import IncidentId, UtcDatetime, Value
+from ..incident import Incident
+from ..oncall.matchers import Matchers, parse_matchers
+from ..privacy.redaction import redact, redact_secrets
 from .plan import ApprovalAnswer, Plan
-from .texts.redaction import redact, redact_secrets
 
 CLOSED_BY = "closed by"
 """The prefix of the status reason when a person closed an incident."""

@@ -4,9 +4,9 @@ from typing import Literal
 
 from pydantic import Field
 
-from .base import IncidentId, UtcDatetime, Value
+from ..base import IncidentId, UtcDatetime, Value
+from ..traits import World
 from .plan import ActionName, TrustLevel
-from .traits import World
 
 WORLDS: tuple[World, ...] = ("live", "practice")
 Cause = Literal["agreed", "promoted", "disagreed", "demoted", "set"]

@@ -4,11 +4,11 @@ from typing import Literal, Self
 
 from pydantic import Field, model_validator
 
+from ..base import Digest, ServiceName, UtcDatetime, Value
+from ..diagnosis.findings import Cure, FaultKind
+from ..hosts import Permissions
+from ..provenance import Provenance
 from .ballot import Voter
-from .base import Digest, ServiceName, UtcDatetime, Value
-from .findings import Cure, FaultKind
-from .hosts import Permissions
-from .provenance import Provenance
 
 ActionName = Literal[
     "rollback", "restart", "scale_out", "failover", "raise_pool", "rate_limit",

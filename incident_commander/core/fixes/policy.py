@@ -6,9 +6,9 @@ from datetime import datetime
 from fnmatch import fnmatchcase
 from typing import Literal
 
-from .base import IncidentId, ServiceName, UtcDatetime, Value
+from ..base import IncidentId, ServiceName, UtcDatetime, Value
+from ..telemetry import Topology
 from .plan import Action, ActionName
-from .telemetry import Topology
 
 
 class PastAction(Value):

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Self
 
-from .base import ServiceName, Value
+from ..base import ServiceName, Value
 from .plan import Action, Plan
 
 

@@ -5,8 +5,8 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Literal
 
-from .hosts import MAX_TEXT_CHARACTERS, FileChange, Restore
-from .texts.secret_patterns import HIDDEN
+from ..hosts import MAX_TEXT_CHARACTERS, FileChange, Restore
+from ..privacy.secret_patterns import HIDDEN
 
 Omission = Literal["cut", "maybe_cut", "binary", "secret"]
 

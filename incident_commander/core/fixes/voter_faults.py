@@ -2,8 +2,8 @@
 
 from typing import Literal
 
+from ..base import Value
 from .ballot import Voter
-from .base import Value
 
 VoterFault = Literal["lie", "flip", "silent", "slow", "equivocate", "forge", "replay", "collude", "injected"]
 """The kinds of fault that a voter can have. `consensus.faults` defines how each kind affects the vote."""

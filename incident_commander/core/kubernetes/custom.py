@@ -11,7 +11,7 @@ from itertools import islice
 from pydantic import Field, JsonValue, model_validator
 
 from ..base import JsonObject
-from ..texts.secret_patterns import HIDDEN
+from ..privacy.secret_patterns import HIDDEN
 from .parts import Conditions, Object, Reference
 
 _DEEPEST, _MOST = 8, 100

@@ -9,10 +9,10 @@ from typing import Literal
 
 from pydantic import Field
 
-from .base import ServiceName, UtcDatetime, Value
-from .event import Event, EventKind
-from .findings import FaultKind
-from .plan import Action, AgentOpinion, Plan
+from ..base import ServiceName, UtcDatetime, Value
+from ..diagnosis.findings import FaultKind
+from ..event import Event, EventKind
+from ..fixes.plan import Action, AgentOpinion, Plan
 from .usage import Usage
 
 MODEL_EVENTS: tuple[EventKind, ...] = ("model.started", "model.step", "model.finished")

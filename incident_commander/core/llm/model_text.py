@@ -3,10 +3,11 @@
 from collections.abc import Sequence
 from typing import TypeVar
 
-from .base import JsonObject
-from .event import Event
-from .log_access import may_read_logs_of
-from .model_investigation import (
+from ..base import JsonObject
+from ..event import Event
+from ..privacy.log_access import may_read_logs_of
+from ..texts.model_texts import without_untrusted_name
+from .investigation import (
     TOOL_UNAVAILABLE,
     Citation,
     Conclusion,
@@ -14,7 +15,6 @@ from .model_investigation import (
     ServiceJudgement,
     Step,
 )
-from .texts.model_texts import without_untrusted_name
 
 Statement = TypeVar("Statement", ServiceJudgement, Conclusion)
 

@@ -7,9 +7,9 @@ verdict, and never merges, routes, silences or resolves anything.
 from dataclasses import dataclass
 from typing import Literal
 
-from .base import Value
-from .findings import FaultKind, Hypothesis
-from .model_investigation import Conclusion, Confidence, ModelInvestigation, Outcome, SuggestedCause
+from ..base import Value
+from ..diagnosis.findings import FaultKind, Hypothesis
+from .investigation import Conclusion, Confidence, ModelInvestigation, Outcome, SuggestedCause
 
 Agreement = Literal["agree", "agree_in_part", "found_nothing", "disagree"]
 """What the built-in checks say about a model's conclusion.

@@ -4,14 +4,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from .approval_options import open_options
-from .attempts import attempts
-from .base import Digest
-from .event import Event
-from .manual import Order
-from .model_investigation import ModelInvestigation
-from .plan import Action, Plan, Proposal, is_same_fix
-from .record import IncidentRecord
+from ..base import Digest
+from ..event import Event
+from ..fixes.approval_options import open_options
+from ..fixes.attempts import attempts
+from ..fixes.manual import Order
+from ..fixes.plan import Action, Plan, Proposal, is_same_fix
+from ..record import IncidentRecord
+from .investigation import ModelInvestigation
 
 ProposalState = Literal["not_requested", "requested", "expired", "denied", "approved", "held", "failed", "rolled_back"]
 """What has become of a proposal.

@@ -5,7 +5,7 @@ model.
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from .base import Value
+from ..base import Value
 
 LONGEST_QUESTION = 300
 """The maximum length of a question, in characters."""

@@ -5,11 +5,11 @@ from typing import Generic, Literal, TypeVar
 
 from pydantic import Field
 
-from .alert import Severity
-from .base import IncidentId, ServiceName, UtcDatetime, Value
-from .findings import FaultKind
-from .provenance import Provenance
-from .texts.redaction import TextWithoutSecrets
+from ..alert import Severity
+from ..base import IncidentId, ServiceName, UtcDatetime, Value
+from ..diagnosis.findings import FaultKind
+from ..privacy.redaction import TextWithoutSecrets
+from ..provenance import Provenance
 from .usage import ReasoningTask, Usage
 
 T_co = TypeVar("T_co", covariant=True)

@@ -5,8 +5,8 @@ from typing import Annotated, Literal, Self, get_args
 
 from pydantic import Field, PlainSerializer, model_validator
 
-from .base import IncidentId, UtcDatetime, Value
-from .provenance import Provenance
+from ..base import IncidentId, UtcDatetime, Value
+from ..provenance import Provenance
 
 ReasoningTask = Literal[
     "classify", "match", "analyse", "investigate", "draft", "embed", "retrieve", "ask", "remember", "recall", "guard",

@@ -2,7 +2,7 @@
 
 from datetime import datetime
 
-from .base import UtcDatetime, Value
+from ..base import UtcDatetime, Value
 
 DIRECT_PAGES = "direct pages"
 """Takes the place of a schedule's name for the pages that a person gets because a route or its team names them."""

@@ -4,8 +4,8 @@ from typing import Literal, Self
 
 from pydantic import Field
 
-from .alert import Severity
-from .base import Digest, IncidentId, ServiceName, UtcDatetime, Value
+from ..alert import Severity
+from ..base import Digest, IncidentId, ServiceName, UtcDatetime, Value
 from .responders import ESCALATION_PREFIX
 
 Phase = Literal["investigating", "needs_person", "needs_approval", "acting", "fixed", "over"]

@@ -1,6 +1,6 @@
 """Defines on-call overrides, in which one person temporarily replaces whoever is scheduled."""
 
-from .base import UtcDatetime, Value
+from ..base import UtcDatetime, Value
 
 
 class Override(Value):

@@ -3,9 +3,9 @@
 from collections.abc import Iterable
 from typing import Literal, Self
 
-from .base import Value
-from .event import Event, EventKind
-from .texts.messages import some_of
+from ..base import Value
+from ..event import Event, EventKind
+from ..texts.messages import some_of
 
 _MAX_NAMES = 5
 

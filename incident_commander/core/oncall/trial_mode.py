@@ -2,8 +2,8 @@
 
 from datetime import datetime, timedelta
 
-from .alert import Severity
-from .base import UtcDatetime, Value
+from ..alert import Severity
+from ..base import UtcDatetime, Value
 
 MAX_DAYS = 30
 MAX_DURATION = timedelta(days=MAX_DAYS)

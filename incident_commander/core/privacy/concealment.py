@@ -14,16 +14,16 @@ from typing import TypeVar
 from cachetools import LRUCache
 from pydantic import BaseModel, JsonValue
 
-from .base import JsonObject
-from .event import INSTALLATION, Event
-from .incident import Incident
+from ..base import JsonObject
+from ..diagnosis.memory import Memory
+from ..diagnosis.risk import Risk
+from ..diagnosis.telemetry_summary import Item, TelemetrySummary
+from ..event import INSTALLATION, Event
+from ..incident import Incident
+from ..llm.model_text import conceal_model_text
 from .log_access import LogAccess, current_log_access, may_read_logs_of
 from .masking import walk_texts
-from .memory import Memory
-from .model_text import conceal_model_text
-from .risk import Risk
-from .telemetry_summary import Item, TelemetrySummary
-from .texts.quotations import HIDDEN, Quotation, find_quotations, hide_quotations
+from .quotations import HIDDEN, Quotation, find_quotations, hide_quotations
 
 M = TypeVar("M", bound=BaseModel)
 R = TypeVar("R", bound=Risk)

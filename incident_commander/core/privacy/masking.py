@@ -9,10 +9,10 @@ from typing import Any
 
 from pydantic import JsonValue
 
-from .alert import DECLARED_SOURCE, Alert
-from .base import JsonObject
-from .event import EventKind
-from .texts.redaction import Substitute, is_identifier, redact, redact_field, redact_secrets, restore
+from ..alert import DECLARED_SOURCE, Alert
+from ..base import JsonObject
+from ..event import EventKind
+from .redaction import Substitute, is_identifier, redact, redact_field, redact_secrets, restore
 
 Identify = Callable[[str], str]
 """Returns eight hex digits that stand for a value, and from which it cannot be guessed."""

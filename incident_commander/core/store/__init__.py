@@ -1,27 +1,27 @@
 """The database layer, which contains the tables, all queries, and the ledger."""
 
-from .alerts import AlertCounts, Alerts, EndpointReport, Member, StoredAlert
-from .certificates import CertificateConflict, Certificates
-from .changes import Changes
 from .data_version import NewerData, check_data_version
 from .database import Database, DatabaseClosed, SchemaMissing, Unit, is_unavailable
 from .dialect import DatabaseUnusable, check_database
-from .executions import Executions
-from .grouping_decisions import GroupingDecision, GroupingDecisions, Relation
-from .heartbeats import Heartbeat, Heartbeats
-from .incidents import Incidents, UnknownIncident
 from .ledger import KeyReused, Ledger, LedgerBroken
 from .ledger_key import LedgerKeyUnusable
 from .ledger_verification import LedgerReport
 from .migrations import migrate
-from .outbox import Outbox
-from .outcomes import Outcomes
-from .passages import Passages
-from .practice import ActionKeyReused, PracticeRuns
-from .senders import Counts, Senders
-from .ties import Tie, Ties
+from .repositories.alerts import AlertCounts, Alerts, EndpointReport, Member, StoredAlert
+from .repositories.certificates import CertificateConflict, Certificates
+from .repositories.changes import Changes
+from .repositories.executions import Executions
+from .repositories.grouping_decisions import GroupingDecision, GroupingDecisions, Relation
+from .repositories.heartbeats import Heartbeat, Heartbeats
+from .repositories.incidents import Incidents, UnknownIncident
+from .repositories.outbox import Outbox
+from .repositories.outcomes import Outcomes
+from .repositories.passages import Passages
+from .repositories.practice import ActionKeyReused, PracticeRuns
+from .repositories.senders import Counts, Senders
+from .repositories.ties import Tie, Ties
+from .repositories.usage import CountedCall, UsageLog
 from .url import UnsupportedDatabase, blocking_url, shown_url, workflow_url
-from .usage import CountedCall, UsageLog
 from .values import Values
 
 __all__ = [

@@ -10,8 +10,8 @@ from pydantic import ValidationError
 from pydantic_core import to_json, to_jsonable_python
 from rfc8785 import CanonicalizationError
 
-from ..domain.base import Digest, IncidentId, Value, canonical_json
-from ..domain.event import Event, NewEvent
+from ..base import Digest, IncidentId, Value, canonical_json
+from ..event import Event, NewEvent
 
 GENESIS = Digest("0" * 64)
 """The previous hash of the first event."""

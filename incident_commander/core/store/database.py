@@ -24,40 +24,40 @@ from sqlalchemy.exc import (
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
 from sqlmodel import col
 
-from ..domain.base import IncidentId, JsonObject, utc_now
-from .accounts import StoredAccounts
-from .alerts import Alerts
-from .backlog import Backlog
-from .certificates import Certificates
-from .changes import Changes
+from ..base import IncidentId, JsonObject, utc_now
 from .data_version import read_data_version, refuse_newer_version
 from .dialect import WRITES, DatabaseUnusable, async_engine, snapshot, unusable
-from .executions import Executions
-from .grouping_decisions import GroupingDecisions
-from .heartbeats import Heartbeats
-from .incident_list import IncidentList
-from .incidents import Incidents
 from .ledger import Ledger, LedgerBroken
 from .ledger_key import LedgerKey, LedgerKeyUnusable
 from .ledger_verification import LedgerReport
 from .masked_values import MaskedValues
-from .milestones import Milestones
-from .outbox import Outbox
-from .outcomes import Outcomes
-from .paging import PagingFacts
-from .passages import Passages
-from .practice import PracticeRuns
+from .repositories.accounts import StoredAccounts
+from .repositories.alerts import Alerts
+from .repositories.backlog import Backlog
+from .repositories.certificates import Certificates
+from .repositories.changes import Changes
+from .repositories.executions import Executions
+from .repositories.grouping_decisions import GroupingDecisions
+from .repositories.heartbeats import Heartbeats
+from .repositories.incident_list import IncidentList
+from .repositories.incidents import Incidents
+from .repositories.milestones import Milestones
+from .repositories.outbox import Outbox
+from .repositories.outcomes import Outcomes
+from .repositories.paging import PagingFacts
+from .repositories.passages import Passages
+from .repositories.practice import PracticeRuns
+from .repositories.senders import Senders
+from .repositories.ties import Ties
+from .repositories.usage import UsageLog
 from .repository import READ_ONLY
 from .search.finding import Matches
 from .search.indexed_words import IndexedWords
 from .search.remasking import Remasking
-from .senders import Senders
 from .tables import EventRow, PracticeRunRow
-from .ties import Ties
 from .upkeep.archive import Archive
 from .upkeep.outage import is_outage
 from .url import SLOW_ANSWER_SECONDS, sqlite_file
-from .usage import UsageLog
 from .values import Values
 from .write_lock import WriteLock
 

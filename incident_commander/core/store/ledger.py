@@ -2,8 +2,8 @@
 
 The hash chain reveals events that were edited, deleted or moved. Each event's seal (an HMAC) reveals forged events,
 even if all later hashes were recomputed. The signature on the head, which is the end of the chain, reveals events that
-were removed from the end. If the whole database is replaced with an old copy, only the mirror (operating/mirror.py) can
-detect that.
+were removed from the end. If the whole database is replaced with an old copy, only the mirror
+(server/operating/mirror.py) can detect that.
 """
 
 import logging
@@ -29,13 +29,13 @@ from sqlalchemy import (
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
-from ..domain.base import Digest, IncidentId, utc_now
-from ..domain.concealment import conceal_events
-from ..domain.event import ALERT_EVENTS, INSTALLATION, Event, EventKind, NewEvent
-from ..domain.incident import FIX_PREFIX
-from ..domain.manual import Order
-from ..domain.masking import mask_payload, restore_payload
-from ..domain.outside_contacts import find_outside_contacts, find_responders, mask_contacts, may_repeat_contacts
+from ..base import Digest, IncidentId, utc_now
+from ..event import ALERT_EVENTS, INSTALLATION, Event, EventKind, NewEvent
+from ..fixes.manual import Order
+from ..incident import FIX_PREFIX
+from ..outside_contacts import find_outside_contacts, find_responders, mask_contacts, may_repeat_contacts
+from ..privacy.concealment import conceal_events
+from ..privacy.masking import mask_payload, restore_payload
 from .chain import (
     GENESIS,
     Archived,
@@ -50,9 +50,9 @@ from .chain import (
 )
 from .dialect import insert_all
 from .earlier_workers import has_earlier_worker
-from .incident_list import of_services
 from .ledger_key import LedgerKey
 from .ledger_verification import HEAD_ID, SIGNED_HEAD, LedgerReport, check_head, read_signed_head, verify_ledger
+from .repositories.incident_list import of_services
 from .repository import is_for_limited_reader
 from .search.writing import add_notes
 from .tables import EventRow, IncidentRow

@@ -9,8 +9,8 @@ from sqlalchemy.exc import DatabaseError
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
-from ..domain.base import Digest
-from ..domain.event import Event
+from ..base import Digest
+from ..event import Event
 from .chain import GENESIS, Archived, BrokenEvent, Gap, SignedHead, event_hash, from_fields, head_text, sealed_text
 from .dialect import integrity_problem
 from .ledger_key import LedgerKey

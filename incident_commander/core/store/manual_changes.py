@@ -3,9 +3,9 @@
 import secrets
 from datetime import UTC, datetime
 
-from ..domain.base import IncidentId, JsonObject
-from ..domain.event import EventKind, NewEvent
-from ..domain.incident import Incident
+from ..base import IncidentId, JsonObject
+from ..event import EventKind, NewEvent
+from ..incident import Incident
 from . import Unit
 
 

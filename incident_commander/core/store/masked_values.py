@@ -11,10 +11,10 @@ from pydantic_core import to_json
 from sqlalchemy import delete, select
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ..domain.alert import Alert
-from ..domain.base import Fingerprint, JsonObject, Value
-from ..domain.event import EventKind
-from ..domain.masking import PLACEHOLDER_START, mask_alert, mask_payload, restore_json
+from ..alert import Alert
+from ..base import Fingerprint, JsonObject, Value
+from ..event import EventKind
+from ..privacy.masking import PLACEHOLDER_START, mask_alert, mask_payload, restore_json
 from .dialect import insert_all
 from .earlier_workers import has_earlier_worker
 from .ledger_key import LedgerKey

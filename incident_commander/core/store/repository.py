@@ -6,7 +6,7 @@ from pydantic import BaseModel
 from sqlalchemy import Select
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ..domain.log_access import current_log_access
+from ..privacy.log_access import current_log_access
 
 T = TypeVar("T", bound=BaseModel)
 

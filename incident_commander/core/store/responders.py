@@ -1,7 +1,7 @@
 """Reads and records the requests for responders of an incident, which are stored in the ledger."""
 
-from ..domain.base import IncidentId
-from ..domain.responders import EVENT_OF_STATE, RESPONDER_EVENTS, ResponderRequest, requests_in
+from ..base import IncidentId
+from ..oncall.responders import EVENT_OF_STATE, RESPONDER_EVENTS, ResponderRequest, requests_in
 from . import Unit
 from .manual_changes import append
 

@@ -3,8 +3,8 @@
 from pydantic import TypeAdapter
 from sqlmodel import col, select
 
-from ..domain.base import JsonObject
-from ..domain.masking import mask_json
+from ..base import JsonObject
+from ..privacy.masking import mask_json
 from .repository import Repository
 from .tables import ValueRow
 

@@ -1,6 +1,6 @@
 """Puts a diagnosis into sentences: its cause or lead, its quotations, the failing service and the changed metrics."""
 
-from ..findings import ChangedMetric, Diagnosis, Location
+from ..diagnosis.findings import ChangedMetric, Diagnosis, Location
 from . import wording as text
 from .fault_texts import fault_text
 from .missing_data import missing_data

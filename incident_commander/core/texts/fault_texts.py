@@ -6,8 +6,8 @@ from typing import Protocol
 from pydantic import TypeAdapter
 
 from ..base import Value
+from ..diagnosis.findings import Defect, FaultKind
 from ..files.toml import read_toml
-from ..findings import Defect, FaultKind
 from .title_limit import TitleTemplate
 
 

@@ -1,7 +1,7 @@
 """Describes the files on hosts without quoting their content, so that the texts can be sent to anyone."""
 
+from ..fixes.plan import Action
 from ..hosts import Permissions
-from ..plan import Action
 from .wording import date_time
 
 FILE_CHANGED_AGAIN = "The file was changed again after this fix was proposed."

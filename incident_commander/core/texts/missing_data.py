@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from ..findings import Diagnosis
+from ..diagnosis.findings import Diagnosis
 from ..telemetry import Gap, Signal
 from .stored_reasons import lacks_source
 from .wording import as_sentence, full_stop, listed, one_line, paragraph, signal_word

@@ -10,8 +10,8 @@ from dataclasses import replace
 
 from ..base import ServiceName
 from ..incident import Incident
-from ..model_investigation import Conclusion, SuggestedCause
-from ..model_opinion import Agreement, ModelOpinion
+from ..llm.investigation import Conclusion, SuggestedCause
+from ..llm.opinion import Agreement, ModelOpinion
 from .fault_texts import cause_phrase
 from .plain_prose import is_plain_prose
 from .titles import hypothesis_title

@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 from typing import Literal
 
-from ..approval_options import Option
-from ..ballot import VOTERS
-from ..plan import AgentOpinion
+from ..fixes.approval_options import Option
+from ..fixes.ballot import VOTERS
+from ..fixes.plan import AgentOpinion
 from . import wording as text
 from .unseen_changes import find_unseen_warnings
 

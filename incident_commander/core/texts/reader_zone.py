@@ -1,6 +1,6 @@
 """Writes times in the time zone of the person for whom a page is being computed. Elsewhere, the zone is UTC.
 
-Only `views/` and `ui/` may use this module, so the reader's zone cannot reach what is stored, signed or sent.
+Only `web/views/` and `web/ui/` may use this module, so the reader's zone cannot reach what is stored, signed or sent.
 """
 
 from collections.abc import Iterator

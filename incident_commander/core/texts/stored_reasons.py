@@ -3,9 +3,9 @@
 import re
 from pathlib import Path
 
+from ..diagnosis.findings import Diagnosis
 from ..event import Event
 from ..files.toml import read_toml
-from ..findings import Diagnosis
 from ..telemetry import Gap
 
 _LONGEST = 600

@@ -5,7 +5,7 @@ earlier version stored has no title and no quotations, so they are derived from 
 untrusted input, such as the names of services, and are not escaped.
 """
 
-from ..findings import Diagnosis, FaultKind, Hypothesis
+from ..diagnosis.findings import Diagnosis, FaultKind, Hypothesis
 from .fault_texts import cause_words, fault_title
 from .title_limit import first_that_fits, fits_title, own_name, with_short_name
 

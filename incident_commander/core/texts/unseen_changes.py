@@ -3,8 +3,8 @@
 import shlex
 from collections.abc import Sequence
 
-from ..plan import Plan
-from ..restore_diffs import Omission
+from ..fixes.plan import Plan
+from ..fixes.restore_diffs import Omission
 from .wording import listed
 
 NOT_SHOWN = "Part of this fix cannot be shown"

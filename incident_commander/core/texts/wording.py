@@ -7,14 +7,14 @@ from datetime import datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
 
-from ..ballot import Judgement
 from ..base import Digest
 from ..files.toml import read_toml
+from ..fixes.ballot import Judgement
+from ..fixes.plan import Action, Check, Plan, WatchedWorkload
 from ..incident import Incident
-from ..plan import Action, Check, Plan, WatchedWorkload
 
-ACTIONS_FILE = Path(__file__).parents[1] / "actions.toml"
-"""The file that defines all actions. This module reads only their verbs, and `actions/catalogue.py` reads the rest."""
+ACTIONS_FILE = Path(__file__).parents[1] / "fixes" / "actions.toml"
+"""The file that defines all actions. This module reads only their verbs, and `fixes/catalogue.py` reads the rest."""
 _ACTION_VERBS: dict[str, str] = {name: action["verb"] for name, action in read_toml(ACTIONS_FILE).items()}
 _ACRONYM = re.compile(r"\b(?:cpu|db|dns|gc|http|io|iops|jvm|oom|rss|tcp|tls)\b")
 NO_ACTION_HELPS = "No available action would help."

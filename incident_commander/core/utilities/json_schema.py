@@ -2,7 +2,7 @@
 
 from pydantic import JsonValue, TypeAdapter
 
-from .base import JsonObject
+from ..base import JsonObject
 
 _OBJECT: TypeAdapter[JsonObject] = TypeAdapter(JsonObject)
 

@@ -3,16 +3,17 @@
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from ..domain.alert import Alert
-from ..domain.telemetry import Window
-from ..sandbox.alarm_signals import PracticeRules
-from ..telemetry.unconfigured import live_environment
-from .episodes import Episode
-from .history import alerts_of
-from .outcomes import NOBODY, EpisodeOutcome, Rating
-from .past import Patience
-from .practice_past import PastIncident, PracticePast
-from .running import ASK_FIRST, Subject
+from incident_commander.core.alert import Alert
+from incident_commander.core.telemetry import Window
+from incident_commander.incidents.backtest.episodes import Episode
+from incident_commander.incidents.backtest.history import alerts_of
+from incident_commander.incidents.backtest.outcomes import NOBODY, EpisodeOutcome, Rating
+from incident_commander.incidents.backtest.past import Patience
+from incident_commander.incidents.backtest.running import ASK_FIRST, Subject
+from incident_commander.telemetry.unconfigured import live_environment
+
+from ..simulator.alarm_signals import PracticeRules
+from .past import PastIncident, PracticePast
 
 
 def practice_subject(past: PracticePast) -> Subject:

@@ -6,18 +6,19 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from itertools import chain, count, cycle
 
-from ..domain.plan import Action
-from ..domain.practice import TrueCause
-from ..domain.telemetry import Change, Firing, LogRecord, MetricSeries, Span, Topology, Window
-from ..sandbox.alarms import Alarms
-from ..sandbox.answers import HORIZON_SECONDS, Course, answer, finish
-from ..sandbox.archive import Archive
-from ..sandbox.remedies import Impossible
-from ..sandbox.scenarios import draw, load_scenarios
-from ..sandbox.signals.logs import lines
-from ..sandbox.signals.traces import spans
-from ..sandbox.topology import load_company
-from ..sandbox.world import CALENDAR_STARTS, DAY_SECONDS
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.practice import TrueCause
+from incident_commander.core.telemetry import Change, Firing, LogRecord, MetricSeries, Span, Topology, Window
+
+from ..simulator.alarms import Alarms
+from ..simulator.archive import Archive
+from ..simulator.hindsight.answers import HORIZON_SECONDS, Course, answer, finish
+from ..simulator.remedies import Impossible
+from ..simulator.scenarios import draw, load_scenarios
+from ..simulator.signals.logs import lines
+from ..simulator.signals.traces import spans
+from ..simulator.topology import load_company
+from ..simulator.world import CALENDAR_STARTS, DAY_SECONDS
 
 MOST_INCIDENTS = 24
 PERIOD = Window(start=CALENDAR_STARTS, end=CALENDAR_STARTS + timedelta(days=90))

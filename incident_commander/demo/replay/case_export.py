@@ -5,13 +5,14 @@ The folder contains the telemetry up to shortly after the alert, and nothing abo
 
 from datetime import timedelta
 
-from ..domain.telemetry import Window
-from ..response.observe import LOOKBACK
-from ..sandbox.answers import Course, finish
-from ..sandbox.rehearsal import observe
-from ..sandbox.scenarios import draw, scenario_named
-from ..sandbox.topology import load_company
-from ..telemetry.case_folder import CaseAlert, CaseFolder
+from incident_commander.core.telemetry import Window
+from incident_commander.incidents.collecting.observe import LOOKBACK
+from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder
+
+from ..simulator.hindsight.answers import Course, finish
+from ..simulator.hindsight.rehearsal import observe
+from ..simulator.scenarios import draw, scenario_named
+from ..simulator.topology import load_company
 
 _PATIENCE_SECONDS = 3 * 3600.0
 """How long, in simulated seconds, to wait for a scenario's first alert."""

@@ -7,9 +7,10 @@ from typing import Literal
 
 from pydantic import Field
 
-from ..domain.base import UtcDatetime, Value
-from ..domain.event import Event
-from ..domain.practice import Course, Courses, TrueCause
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.event import Event
+from incident_commander.core.practice import Course, Courses, TrueCause
+
 from .run_report import RunReport
 
 RESULTS_FILE = Path(__file__).parent / "case_results.json"

@@ -6,10 +6,11 @@ from collections.abc import AsyncGenerator, Callable, Iterator
 from dataclasses import dataclass
 from typing import ParamSpec, TypeVar
 
-from ..domain.ballot import Voter
-from ..domain.base import Value
-from ..response.workers import Workers
-from ..sandbox.assumptions import assume, load_assumptions
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.incidents.workers import Workers
+
+from ..simulator.assumptions import assume, load_assumptions
 from .recording import Recording
 from .vote_again import NotReplayable, Subject, replay, single_faults, single_removals
 from .what_if import Replay, Replayed, WhatIf

@@ -2,12 +2,13 @@
 
 from collections.abc import Iterator, Sequence
 
-from ..domain.base import Value
-from ..domain.model_investigation import ModelInvestigation, SuggestedCause
-from ..domain.reasoning import AiAnswers, Knowledge, Passage, Suspicion
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from ..domain.usage import ReasoningTask, Usage
+from incident_commander.core.base import Value
+from incident_commander.core.llm.investigation import ModelInvestigation, SuggestedCause
+from incident_commander.core.llm.requests import AiAnswers, Knowledge, Passage, Suspicion
+from incident_commander.core.llm.usage import ReasoningTask, Usage
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+
 from .recording import Recording
 
 NOTHING = "nothing"

@@ -5,28 +5,29 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from datetime import datetime
 
-from ..actions.catalogue import OutOfBounds, load_catalogue
-from ..actions.gate import Gate, Refused, Verifier
-from ..actions.irreversible import PersonForIrreversible
-from ..actions.policy_file import load_policy
-from ..actions.trust import TrustState, load_trust
-from ..backtest.past import PastClock
-from ..domain.ballot import Certificate
-from ..domain.base import Digest, IncidentId
-from ..domain.incident import Incident
-from ..domain.manual import Order
-from ..domain.operator import KillSwitch
-from ..domain.plan import Action, ActionName, Plan, Receipt, TrustLevel
-from ..domain.policy import PastAction
-from ..domain.ports import Policy
-from ..domain.record import IncidentRecord
-from ..domain.traits import World
-from ..response.approvals import bound
-from ..response.authorisation import policy_refusal, refusal
-from ..sandbox import POLICY_FILE, TRUST_FILE, load_assumptions
-from ..sandbox.ports import PracticeOperator, PracticeTopology
-from ..sandbox.rehearsal import SIMULATED
-from ..sandbox.topology import load_company
+from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.fixes.ballot import Certificate
+from incident_commander.core.fixes.manual import Order
+from incident_commander.core.fixes.operator import KillSwitch
+from incident_commander.core.fixes.plan import Action, ActionName, Plan, Receipt, TrustLevel
+from incident_commander.core.fixes.policy import PastAction
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import Policy
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.traits import World
+from incident_commander.fixes.catalogue import OutOfBounds, load_catalogue
+from incident_commander.fixes.policy.gate import Gate, Refused, Verifier
+from incident_commander.fixes.policy.irreversible import PersonForIrreversible
+from incident_commander.fixes.policy.policy_file import load_policy
+from incident_commander.fixes.policy.trust import TrustState, load_trust
+from incident_commander.incidents.backtest.past import PastClock
+from incident_commander.incidents.fixing.approvals import bound
+from incident_commander.incidents.fixing.authorisation import policy_refusal, refusal
+
+from ..simulator import POLICY_FILE, TRUST_FILE, load_assumptions
+from ..simulator.hindsight.rehearsal import SIMULATED
+from ..simulator.ports import PracticeOperator, PracticeTopology
+from ..simulator.topology import load_company
 from .rebuilding import RebuiltIncident
 
 

@@ -4,9 +4,9 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 
-from ..domain.record import IncidentRecord
-from ..domain.telemetry import MetricSeries, MetricTrace, from_epoch
-from ..domain.texts.wording import mentions_metric
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import MetricSeries, MetricTrace, from_epoch
+from incident_commander.core.texts.wording import mentions_metric
 
 MOST_TRACES = 40
 _DIGITS = 5

@@ -11,31 +11,32 @@ from datetime import datetime, timedelta
 from functools import cache
 from types import MappingProxyType
 
-from ..actions.catalogue import load_catalogue
-from ..actions.policy_file import load_policy
-from ..agents import diagnosis, panel, resolution
-from ..agents.case import Case
-from ..agents.panel import REMEMBERING, Judged
-from ..agents.sharing import MethodJudgement, reconsider
-from ..domain.alert import SEVERITIES, Alert
-from ..domain.ballot import Voter
-from ..domain.base import IncidentId, RunId, ServiceName, Value
-from ..domain.findings import Diagnosis, Evidence
-from ..domain.incident import Incident
-from ..domain.memory import NOTHING_RECALLED, Recalled
-from ..domain.plan import Plan
-from ..domain.telemetry import Gap, Observations, Signal, Topology, Window
-from ..ingest.sources.alertmanager import parse_alertmanager
-from ..response.observe import LOOKBACK
-from ..sandbox import POLICY_FILE
-from ..sandbox.alarms import Stamp, webhook_body
-from ..sandbox.answers import Course, finish
-from ..sandbox.assumptions import Assumptions
-from ..sandbox.ports import impact_of
-from ..sandbox.rehearsal import observe
-from ..sandbox.scenarios import draw, scenario_named
-from ..sandbox.topology import load_company
-from ..sandbox.world import DAY_SECONDS
+from incident_commander.alerts.sources.alertmanager import parse_alertmanager
+from incident_commander.core.alert import SEVERITIES, Alert
+from incident_commander.core.base import IncidentId, RunId, ServiceName, Value
+from incident_commander.core.diagnosis.findings import Diagnosis, Evidence
+from incident_commander.core.diagnosis.memory import NOTHING_RECALLED, Recalled
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.incident import Incident
+from incident_commander.core.telemetry import Gap, Observations, Signal, Topology, Window
+from incident_commander.fixes.agents import diagnosis, panel, resolution
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.panel import REMEMBERING, Judged
+from incident_commander.fixes.agents.sharing import MethodJudgement, reconsider
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.policy.policy_file import load_policy
+from incident_commander.incidents.collecting.observe import LOOKBACK
+
+from ..simulator import POLICY_FILE
+from ..simulator.alarms import Stamp, webhook_body
+from ..simulator.assumptions import Assumptions
+from ..simulator.hindsight.answers import Course, finish
+from ..simulator.hindsight.rehearsal import observe
+from ..simulator.ports import impact_of
+from ..simulator.scenarios import draw, scenario_named
+from ..simulator.topology import load_company
+from ..simulator.world import DAY_SECONDS
 
 ROUNDS = 2
 """The maximum number of voting rounds when the agents disagree. After the last round, a person decides."""

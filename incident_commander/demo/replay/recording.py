@@ -10,16 +10,17 @@ from pathlib import Path
 
 from pydantic import BaseModel, Field, ValidationError
 
-from ..domain.ballot import Voter
-from ..domain.base import Digest, UtcDatetime, Value
-from ..domain.event import Actor, Event
-from ..domain.incident import Incident
-from ..domain.practice import Baseline, Courses, PracticeRun, TrueCause
-from ..domain.provenance import Provenance
-from ..domain.record import IncidentRecord
-from ..domain.telemetry import MetricTrace
-from ..domain.telemetry_summary import TelemetrySummary
-from ..domain.times import IncidentTimes, incident_times
+from incident_commander.core.base import Digest, UtcDatetime, Value
+from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
+from incident_commander.core.event import Actor, Event
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.core.incident import Incident
+from incident_commander.core.practice import Baseline, Courses, PracticeRun, TrueCause
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import MetricTrace
+from incident_commander.core.times import IncidentTimes, incident_times
+
 from .run_report import RunReport
 from .stand_ins import without_stand_ins
 

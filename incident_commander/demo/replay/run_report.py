@@ -2,15 +2,15 @@
 
 from typing import Literal
 
-from ..consensus.certificate import supporters
-from ..domain.ballot import Voter
-from ..domain.base import IncidentId, RunId, ServiceName, Value
-from ..domain.fault import VoterFault
-from ..domain.findings import FaultKind, Verdict
-from ..domain.incident import IncidentStatus
-from ..domain.plan import ActionName
-from ..domain.practice import PracticeRun, TrueCause
-from ..domain.record import Comparison, IncidentRecord
+from incident_commander.core.base import IncidentId, RunId, ServiceName, Value
+from incident_commander.core.diagnosis.findings import FaultKind, Verdict
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.incident import IncidentStatus
+from incident_commander.core.practice import PracticeRun, TrueCause
+from incident_commander.core.record import Comparison, IncidentRecord
+from incident_commander.fixes.consensus.certificate import supporters
 
 
 class RootCauseReport(Value):

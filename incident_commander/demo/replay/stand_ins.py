@@ -8,13 +8,13 @@ import re
 from ipaddress import ip_address
 from urllib.parse import urlsplit
 
-from ..agents.postmortem import postmortem
-from ..domain.base import JsonObject
-from ..domain.event import Event
-from ..domain.model_investigation import ModelInvestigation, Step
-from ..domain.reasoning import AiAnswers
-from ..domain.record import IncidentRecord
-from ..domain.usage import ENDPOINT_KINDS, UNPRICED, ReasoningTask, Usage
+from incident_commander.core.base import JsonObject
+from incident_commander.core.event import Event
+from incident_commander.core.llm.investigation import ModelInvestigation, Step
+from incident_commander.core.llm.requests import AiAnswers
+from incident_commander.core.llm.usage import ENDPOINT_KINDS, UNPRICED, ReasoningTask, Usage
+from incident_commander.core.record import IncidentRecord
+from incident_commander.incidents.postmortem import postmortem
 
 NOT_ANSWERED = "No real service answered."
 

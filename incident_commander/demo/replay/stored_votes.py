@@ -5,17 +5,18 @@ A real incident cannot be rebuilt from a seed, so its telemetry is read again, u
 
 from dataclasses import dataclass, replace
 
-from ..agents import diagnosis
-from ..agents.case import Case
-from ..domain.ballot import VOTERS
-from ..domain.base import IncidentId
-from ..domain.plan import Plan
-from ..domain.ports import Environments
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from ..response.stage_context import load_record
-from ..response.stages import Stages
-from ..response.workers import Workers
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.ports import Environments
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.fixes.agents import diagnosis
+from incident_commander.fixes.agents.case import Case
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.incidents.stages import Stages
+from incident_commander.incidents.workers import Workers
+
 from .rebuilding import NOTHING, ROUNDS, RebuiltIncident, Withheld, keep_back
 from .vote_again import SIGNALS, NotReplayable, advising_models, vote_on
 from .voting import VoteReplay

@@ -12,22 +12,23 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Self
 
-from ..analysis.anomalies.deviations import deviations_seen
-from ..analysis.meaning.metric_kinds import NO_TROUBLE
-from ..analysis.root_cause.resources import is_symptom
-from ..consensus.faults import FAULT_KINDS, FOOLED_MODEL
-from ..consensus.rule import rule
-from ..domain.ballot import VOTERS, Tally, Voter
-from ..domain.base import Digest, IncidentId, ServiceName
-from ..domain.fault import VoterFault
-from ..domain.memory import NOTHING_RECALLED, Recalled
-from ..domain.plan import Plan
-from ..domain.practice import PracticeRun
-from ..domain.record import IncidentRecord
-from ..domain.telemetry import Signal
-from ..domain.texts import wording as text
-from ..domain.texts.titles import hypothesis_title
-from ..sandbox import Assumptions
+from incident_commander.core.base import Digest, IncidentId, ServiceName
+from incident_commander.core.diagnosis.memory import NOTHING_RECALLED, Recalled
+from incident_commander.core.fixes.ballot import VOTERS, Tally, Voter
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.practice import PracticeRun
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Signal
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.titles import hypothesis_title
+from incident_commander.diagnosis.anomalies.deviations import deviations_seen
+from incident_commander.diagnosis.meaning.metric_kinds import NO_TROUBLE
+from incident_commander.diagnosis.root_cause.resources import is_symptom
+from incident_commander.fixes.consensus.faults import FAULT_KINDS, FOOLED_MODEL
+from incident_commander.fixes.consensus.rule import rule
+
+from ..simulator import Assumptions
 from .gate import SimulatedGate
 from .rebuilding import NOTHING, RebuiltIncident, StageTimes, VisibleState, Withheld, observe_run, rebuild
 from .voting import Decision, RoundHeld, VoteReplay

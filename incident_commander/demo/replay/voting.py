@@ -7,21 +7,22 @@ from types import MappingProxyType
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from ..agents.sharing import MethodJudgement
-from ..consensus.certificate import verify_certificate
-from ..consensus.deliberation import open_poll
-from ..consensus.faults import INJECTED_TEXT, Knowledge, honest_submission, submissions
-from ..consensus.keys import Keyring
-from ..consensus.poll import Poll, Submission
-from ..consensus.quarantine import load_rules, quarantines
-from ..consensus.tally import tally
-from ..consensus.voter_key import local_key
-from ..domain.ballot import VOTERS, Certificate, Judgement, QuorumRule, Tally, Voter
-from ..domain.base import IncidentId
-from ..domain.fault import VoterFault
-from ..domain.findings import Evidence
-from ..domain.incident import Incident
-from ..domain.plan import Plan
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.findings import Evidence
+from incident_commander.core.fixes.ballot import VOTERS, Certificate, Judgement, QuorumRule, Tally, Voter
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.incident import Incident
+from incident_commander.fixes.agents.sharing import MethodJudgement
+from incident_commander.fixes.consensus.certificate import verify_certificate
+from incident_commander.fixes.consensus.deliberation import open_poll
+from incident_commander.fixes.consensus.faults import INJECTED_TEXT, Knowledge, honest_submission, submissions
+from incident_commander.fixes.consensus.keys import Keyring
+from incident_commander.fixes.consensus.poll import Poll, Submission
+from incident_commander.fixes.consensus.quarantine import load_rules, quarantines
+from incident_commander.fixes.consensus.tally import tally
+from incident_commander.fixes.consensus.voter_key import local_key
+
 from .rebuilding import RebuiltIncident
 
 NOBODY: Mapping[Voter, VoterFault] = MappingProxyType({})

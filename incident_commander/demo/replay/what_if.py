@@ -4,12 +4,13 @@ from typing import Literal
 
 from pydantic import Field
 
-from ..domain.ballot import VOTERS, RejectionReason, Voter
-from ..domain.base import IncidentId, Value
-from ..domain.fault import VoterFault
-from ..domain.findings import Verdict
-from ..domain.plan import Action
-from ..domain.texts import wording as text
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.diagnosis.findings import Verdict
+from incident_commander.core.fixes.ballot import VOTERS, RejectionReason, Voter
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.texts import wording as text
+
 from .rebuilding import Withheld
 
 Ending = Literal["acts", "kept_back", "tells_a_person", "no_quorum", "conflict"]

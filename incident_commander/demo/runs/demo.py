@@ -6,11 +6,12 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
-from ..domain.base import RunId
-from ..domain.incident import Incident
-from ..domain.practice import Pacing, PracticeRun
-from ..sandbox import PracticeCompany
-from ..store import Database, Unit
+from incident_commander.core.base import RunId
+from incident_commander.core.incident import Incident
+from incident_commander.core.practice import Pacing, PracticeRun
+from incident_commander.core.store import Database, Unit
+
+from ..simulator import PracticeCompany
 
 CASES = (("database_cascade", 3), ("ddos_attack", 2))
 """The scenarios and seeds that demos cycle through. In every case, the agents fix the incident without approval."""

@@ -3,11 +3,12 @@
 import asyncio
 import contextlib
 
-from ..domain.base import RunId
-from ..domain.incident import Incident
-from ..response.stage_context import load_record
-from ..sandbox import PracticeCompany
-from ..store import Database
+from incident_commander.core.base import RunId
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Database
+from incident_commander.incidents.stage_context import load_record
+
+from ..simulator import PracticeCompany
 
 
 class PracticeDriver:

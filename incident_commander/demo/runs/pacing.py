@@ -12,16 +12,17 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from math import ceil
 
-from ..domain.ballot import VOTERS
-from ..domain.base import IncidentId, Value
-from ..domain.event import EventKind
-from ..domain.incident import STAGES, ClockKind, Stage
-from ..domain.ports import Clock
-from ..domain.practice import PracticeRun
-from ..response.snapshots import follow_metrics
-from ..response.stage_context import StageContext
-from ..sandbox.alarms import load_rules
-from ..store import Database
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.event import EventKind
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.core.incident import STAGES, ClockKind, Stage
+from incident_commander.core.ports import Clock
+from incident_commander.core.practice import PracticeRun
+from incident_commander.core.store import Database
+from incident_commander.incidents.collecting.snapshots import follow_metrics
+from incident_commander.incidents.stage_context import StageContext
+
+from ..simulator.alarms import load_rules
 
 _AT_START: dict[Stage, float] = {
     "detect": 4.5, "diagnose": 4.5, "predict": 3, "propose": 3, "deliberate": 1.5, "authorise": 1, "execute": 0.5,

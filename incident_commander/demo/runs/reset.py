@@ -1,10 +1,11 @@
 """Resets the agents: removes injected faults and ends practice runs. Real incidents and quarantines are not changed."""
 
-from ..domain.ballot import Voter
-from ..domain.event import INSTALLATION
-from ..response.faults import Faults
-from ..store import Database
-from ..store.manual_changes import append
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import append
+from incident_commander.incidents.voting.faults import Faults
+
 from .demo import Demos
 
 

@@ -5,20 +5,21 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from .. import sandbox
-from ..domain.base import RunId
-from ..domain.findings import Prediction, PredictionOutcome
-from ..domain.incident import Incident
-from ..domain.practice import PracticeRun
-from ..domain.provenance import Provenance
-from ..domain.record import Comparison
-from ..domain.scores import Scores
-from ..response.workers import Workers
-from ..sandbox import Assumptions, PracticeCompany, Received
-from ..sandbox.courses import Escalation
-from ..sandbox.hindsight_cache import cached_hindsight
-from ..sandbox.topology import Company
-from ..store import Database
+from incident_commander.core.base import RunId
+from incident_commander.core.diagnosis.findings import Prediction, PredictionOutcome
+from incident_commander.core.diagnosis.scores import Scores
+from incident_commander.core.incident import Incident
+from incident_commander.core.practice import PracticeRun
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.record import Comparison
+from incident_commander.core.store import Database
+from incident_commander.incidents.workers import Workers
+
+from .. import simulator
+from ..simulator import Assumptions, PracticeCompany, Received
+from ..simulator.hindsight.cache import cached_hindsight
+from ..simulator.hindsight.courses import Escalation
+from ..simulator.topology import Company
 
 SOURCE = Provenance(
     kind="simulated",
@@ -100,10 +101,10 @@ class Hindsight:
     def __init__(self, workers: Workers, cache: Path | None = None, company: Company | None = None) -> None:
         self._workers = workers
         self._company = company
-        self._hindsight = partial(cached_hindsight, cache) if cache else sandbox.hindsight_of
+        self._hindsight = partial(cached_hindsight, cache) if cache else simulator.hindsight_of
 
-    async def hindsight(self, scenario: str, seed: int, figures: Assumptions) -> sandbox.Hindsight:
-        """See sandbox.hindsight_of."""
+    async def hindsight(self, scenario: str, seed: int, figures: Assumptions) -> simulator.Hindsight:
+        """See simulator.hindsight_of."""
         return (await self._workers.run(self._hindsight, scenario, seed, figures, self._company)).value
 
     async def outcome(
@@ -114,7 +115,7 @@ class Hindsight:
         predictions: Sequence[Prediction],
         figures: Assumptions,
         escalation: Escalation | None = None,
-    ) -> sandbox.RunOutcome:
-        """See sandbox.outcome_of."""
-        outcome = partial(sandbox.outcome_of, company=self._company)
+    ) -> simulator.RunOutcome:
+        """See simulator.outcome_of."""
+        outcome = partial(simulator.outcome_of, company=self._company)
         return (await self._workers.run(outcome, scenario, seed, received, predictions, figures, escalation)).value

@@ -1,9 +1,10 @@
 """Loads the trust rules of both the live environment and the practice company."""
 
-from ..actions.catalogue import Catalogue
-from ..actions.ladder import Ladder
-from ..actions.trust import TRUST_FILE, load_trust
-from ..sandbox import TRUST_FILE as PRACTICE_TRUST_FILE
+from incident_commander.fixes.catalogue import Catalogue
+from incident_commander.fixes.policy.ladder import Ladder
+from incident_commander.fixes.policy.trust import TRUST_FILE, load_trust
+
+from ..simulator import TRUST_FILE as PRACTICE_TRUST_FILE
 
 
 def installed_ladder(catalogue: Catalogue) -> Ladder:

@@ -2,7 +2,7 @@
 
 from .assumptions import Assumptions, assume, load_assumptions
 from .company import POLICY_FILE, TRUST_FILE, PracticeCompany
-from .hindsight import Hindsight, RunOutcome, courses, hindsight_of, outcome_of
+from .hindsight.results import Hindsight, RunOutcome, courses, hindsight_of, outcome_of
 from .remedies import Received
 from .scenarios import Scenario, load_scenarios
 

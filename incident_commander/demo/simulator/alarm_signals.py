@@ -3,9 +3,10 @@
 from collections.abc import Sequence
 from datetime import datetime
 
-from ..domain.alert import Alert
-from ..domain.base import ServiceName
-from ..domain.telemetry import AlertSignal, MetricSeries, Window
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import AlertSignal, MetricSeries, Window
+
 from .alarms import Rule, load_rules
 
 

@@ -12,10 +12,11 @@ from typing import Literal
 import numpy as np
 from pydantic import Field
 
-from ..domain.alert import PRACTICE_RUN_LABEL, Severity
-from ..domain.base import JsonObject, RunId, ServiceName, Value, canonical_json
-from ..domain.files.toml import load_toml
-from ..domain.telemetry import ServiceKind
+from incident_commander.core.alert import PRACTICE_RUN_LABEL, Severity
+from incident_commander.core.base import JsonObject, RunId, ServiceName, Value, canonical_json
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.telemetry import ServiceKind
+
 from .archive import COLUMN, Archive
 from .assumptions import Assumptions
 

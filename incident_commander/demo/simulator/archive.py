@@ -5,8 +5,9 @@ from datetime import datetime, timedelta
 
 import numpy as np
 
-from ..domain.base import ServiceName
-from ..domain.telemetry import Change, FloatArray, LogRecord, MetricSeries, Span, Topology, Window
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change, FloatArray, LogRecord, MetricSeries, Span, Topology, Window
+
 from .topology import ServiceSpec
 
 COLUMNS: tuple[tuple[str, str], ...] = (

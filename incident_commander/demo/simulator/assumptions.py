@@ -7,11 +7,11 @@ from pathlib import Path
 
 from pydantic import Field
 
-from ..domain.base import JsonObject, Value
-from ..domain.files.toml import read_toml
-from ..domain.incident import STAGES
-from ..domain.plan import ActionName
-from ..domain.provenance import Provenance
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.files.toml import read_toml
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.incident import STAGES
+from incident_commander.core.provenance import Provenance
 
 ASSUMPTIONS_FILE = Path(__file__).parent / "assumptions.toml"
 MOST_SECONDS = 7200.0
@@ -88,7 +88,7 @@ class Assumptions(Value):
 
 def assumed(reason: str) -> Provenance:
     """Return the provenance of a figure that is based on these assumptions."""
-    return Provenance(kind="assumed", source="sandbox/assumptions.toml", reason=reason)
+    return Provenance(kind="assumed", source="demo/simulator/assumptions.toml", reason=reason)
 
 
 def load_assumptions(path: Path = ASSUMPTIONS_FILE) -> Assumptions:

@@ -5,7 +5,8 @@ from collections.abc import Callable
 from datetime import datetime, timedelta
 from weakref import WeakValueDictionary
 
-from ..domain.incident import ClockKind
+from incident_commander.core.incident import ClockKind
+
 from .simulation_requests import Line
 
 _QUEUES: WeakValueDictionary[asyncio.AbstractEventLoop, asyncio.Lock] = WeakValueDictionary()

@@ -9,21 +9,22 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Protocol, TypeVar
 
-from ..domain.ballot import Voter
-from ..domain.base import Digest, JsonObject, RunId
-from ..domain.fault import VoterFault
-from ..domain.findings import Prediction
-from ..domain.incident import Incident
-from ..domain.ports import Environment, Policy
-from ..domain.practice import ApproverKind, Baseline, Courses, Pacing, PracticeRun, TrueCause
-from ..domain.telemetry import Topology
-from ..store import Database
+from incident_commander.core.base import Digest, JsonObject, RunId
+from incident_commander.core.diagnosis.findings import Prediction
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import Environment, Policy
+from incident_commander.core.practice import ApproverKind, Baseline, Courses, Pacing, PracticeRun, TrueCause
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import Topology
+
 from .alarms import Alarms
 from .archive import Archive
 from .assumptions import Assumptions, load_assumptions
 from .clock import Dial, give_way
-from .courses import Escalation
-from .hindsight import Hindsight, RunOutcome, courses, hindsight_of, outcome_of
+from .hindsight.courses import Escalation
+from .hindsight.results import Hindsight, RunOutcome, courses, hindsight_of, outcome_of
 from .ports import environment_of
 from .remedies import Received
 from .runs import Runs

@@ -4,7 +4,8 @@ import math
 
 import numpy as np
 
-from ..domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+
 from .state import TICK_SECONDS
 
 _BLOCK = 120

@@ -8,17 +8,18 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import TypeVar
 
-from ..domain.findings import Impact
-from ..domain.incident import Incident
-from ..domain.plan import Action, ApprovalAnswer, Plan, Receipt
-from ..domain.ports import Environment, Policy
-from ..domain.telemetry import Change, LogRecord, MetricSeries, Span, Topology, Window
-from ..domain.traits import PRACTICE
+from incident_commander.core.diagnosis.findings import Impact
+from incident_commander.core.fixes.plan import Action, ApprovalAnswer, Plan, Receipt
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import Environment, Policy
+from incident_commander.core.telemetry import Change, LogRecord, MetricSeries, Span, Topology, Window
+from incident_commander.core.traits import PRACTICE
+
 from .alarm_signals import PracticeRules
-from .answers import cost_of
 from .archive import Archive
 from .assumptions import Assumptions, assumed
 from .clock import Dial, PracticeClock, give_way
+from .hindsight.answers import cost_of
 from .signals.logs import lines
 from .signals.traces import spans
 from .simulation_requests import Line

@@ -7,9 +7,10 @@ import math
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from ..domain.base import ServiceName
-from ..domain.plan import Action, Argument
-from ..domain.telemetry import ServiceKind
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.plan import Action, Argument
+from incident_commander.core.telemetry import ServiceKind
+
 from . import volumes
 from .assumptions import Assumptions
 from .forces import Force

@@ -2,10 +2,10 @@
 
 from datetime import datetime
 
-from ..domain.base import RunId
-from ..domain.plan import Action
-from ..domain.practice import JournalEntry, PracticeRun
-from ..store import Database
+from incident_commander.core.base import RunId
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.practice import JournalEntry, PracticeRun
+from incident_commander.core.store import Database
 
 
 class Runs:

@@ -9,11 +9,12 @@ from typing import Literal, Self
 import numpy as np
 from pydantic import Field, model_validator
 
-from ..domain.base import ServiceName, Value
-from ..domain.files.toml import load_toml
-from ..domain.findings import FaultKind
-from ..domain.plan import ActionName
-from ..domain.telemetry import ServiceKind
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.telemetry import ServiceKind
+
 from .forces import Force, Parameter
 from .load import daily_curve, stream
 from .model import COSTLY, CUSTOMERS_TRY_AGAIN

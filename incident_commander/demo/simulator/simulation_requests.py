@@ -8,7 +8,7 @@ import asyncio
 from dataclasses import dataclass
 from datetime import datetime
 
-from ..domain.plan import Action, Receipt
+from incident_commander.core.fixes.plan import Action, Receipt
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,11 +6,12 @@ from collections.abc import Awaitable, Callable
 from datetime import datetime, timedelta
 from typing import TypeVar
 
-from ..domain.base import JsonObject
-from ..domain.plan import Action, Receipt
-from ..domain.ports import ActionFailed
-from ..domain.practice import JournalEntry, PracticeRun
-from ..domain.provenance import Provenance
+from incident_commander.core.base import JsonObject
+from incident_commander.core.fixes.plan import Action, Receipt
+from incident_commander.core.ports import ActionFailed
+from incident_commander.core.practice import JournalEntry, PracticeRun
+from incident_commander.core.provenance import Provenance
+
 from .alarms import Alarms, Stamp, webhook_body
 from .clock import Dial, give_way
 from .remedies import Impossible

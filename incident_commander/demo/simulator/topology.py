@@ -6,9 +6,9 @@ from typing import Self
 
 from pydantic import Field, model_validator
 
-from ..domain.base import ServiceName, Value
-from ..domain.files.toml import read_toml
-from ..domain.telemetry import Service, ServiceKind, Topology
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.files.toml import read_toml
+from incident_commander.core.telemetry import Service, ServiceKind, Topology
 
 COMPANY_FILE = Path(__file__).parent / "company.toml"
 

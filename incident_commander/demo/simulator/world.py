@@ -7,8 +7,9 @@ from datetime import UTC, datetime, timedelta
 
 import numpy as np
 
-from ..domain.plan import Action
-from ..domain.telemetry import Change, FloatArray
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.telemetry import Change, FloatArray
+
 from .archive import COLUMN, Archive, metrics_of
 from .assumptions import Assumptions, load_assumptions
 from .forces import apply_forces

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
 
 QUIET = 0.25
 """The quantile of a window's samples that is used as the window's low ("quiet") level."""

@@ -11,8 +11,9 @@ from functools import lru_cache
 
 import numpy as np
 
-from ...domain.findings import Anomaly
-from ...domain.telemetry import FloatArray, MetricSeries, Observations, from_epoch
+from incident_commander.core.diagnosis.findings import Anomaly
+from incident_commander.core.telemetry import FloatArray, MetricSeries, Observations, from_epoch
+
 from ..meaning.lexicon import words_in
 from ..meaning.metric_kinds import Meaning, meaning_of
 from .excursions import Excursion, main_excursion

@@ -11,7 +11,8 @@ from typing import Literal
 
 import numpy as np
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+
 from .medians import median
 from .references import BoolArray
 from .screening import THRESHOLD, Screening

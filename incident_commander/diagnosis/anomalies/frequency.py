@@ -5,7 +5,7 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
 
 _MIN_RATE = 1e-12
 """Rates are kept this far from 0 and 1, so that their logarithms are finite."""

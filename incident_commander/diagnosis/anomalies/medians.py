@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
 
 MAD_TO_SIGMA = 1.4826
 """The factor that turns a median absolute deviation into the standard deviation of a normal distribution."""

@@ -9,9 +9,10 @@ from collections.abc import Iterable
 
 import numpy as np
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import MetricSeries
-from ...domain.texts.wording import metric_of
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import MetricSeries
+from incident_commander.core.texts.wording import metric_of
+
 from ..clues import Clue
 from ..meaning.metric_kinds import Meaning, meaning_of
 from ..words import amount

@@ -6,7 +6,8 @@ The functions take matrices with one row for each of k series, and return the le
 import numpy as np
 import numpy.typing as npt
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+
 from .medians import MAD_TO_SIGMA, row_medians
 
 BoolArray = npt.NDArray[np.bool_]

@@ -9,7 +9,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+
 from .medians import MAD_TO_SIGMA, SMOOTHING_POINTS, row_medians, running_median
 from .references import MIN_REFERENCE_POINTS, BoolArray, LengthArray, reference_lengths
 

@@ -11,10 +11,11 @@ from statistics import median
 
 import numpy as np
 
-from ...domain.findings import ChangedMetric
-from ...domain.telemetry import FloatArray, MetricSeries
-from ...domain.texts.redaction import redact
-from ...domain.texts.wording import metric_of
+from incident_commander.core.diagnosis.findings import ChangedMetric
+from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.telemetry import FloatArray, MetricSeries
+from incident_commander.core.texts.wording import metric_of
+
 from ..meaning.metric_kinds import Meaning, meaning_of
 from ..words import amount
 from .deviations import Deviation, clean

@@ -8,11 +8,12 @@ programs rely on. Moved or renamed code, logging, tests and documentation count 
 import re
 from functools import lru_cache
 
-from ...domain.account import ApiCall
-from ...domain.api_calls import UNKNOWN_CALL
-from ...domain.telemetry import Change
-from .code_contracts import string_literals
-from .code_effects import code_effects
+from incident_commander.core.aws.account import ApiCall
+from incident_commander.core.aws.api_calls import UNKNOWN_CALL
+from incident_commander.core.telemetry import Change
+
+from .code.contracts import string_literals
+from .code.effects import code_effects
 from .dependencies import changes_dependencies, dependency_effects
 from .diffs import Hunk, is_quiet, read_diff
 from .effect_kinds import Effect

@@ -1,6 +1,7 @@
 """Writes the sentences that explain when a change took effect, and why its timing rules it out."""
 
-from ...domain.telemetry import from_epoch
+from incident_commander.core.telemetry import from_epoch
+
 from ..observations import Observation
 from .in_effect import ChangeInEffect
 from .problem import PROMPT_SECONDS, SLACK_SECONDS, Problem

@@ -3,7 +3,8 @@
 from collections.abc import Iterable
 from dataclasses import replace
 
-from ...domain.telemetry import Change
+from incident_commander.core.telemetry import Change
+
 from ..clues import Lead
 
 _SLACK_SECONDS = 60.0

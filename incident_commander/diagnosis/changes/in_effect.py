@@ -9,8 +9,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Change
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change
+
 from ..call_graph import mentioned
 from ..vocabulary import word_set
 from .effects import flags_read

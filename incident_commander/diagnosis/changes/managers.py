@@ -2,9 +2,9 @@
 
 from collections.abc import Iterable
 
-from ...domain.account import ManagedBy, Resource
-from ...domain.cluster import Workload
-from ...domain.telemetry import Change, GitOps
+from incident_commander.core.aws.account import ManagedBy, Resource
+from incident_commander.core.kubernetes import Workload
+from incident_commander.core.telemetry import Change, GitOps
 
 _FLUX_KINDS = {"helm.toolkit.fluxcd.io": "HelmRelease", "kustomize.toolkit.fluxcd.io": "Kustomization"}
 _TERRAFORM_MANAGERS = ("Terraform", "HashiCorp")

@@ -3,8 +3,9 @@
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Change
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change
+
 from ..anomalies.deviations import Deviation
 from ..meaning.metric_kinds import meaning_of
 from ..meaning.topics import TopicName, specificity

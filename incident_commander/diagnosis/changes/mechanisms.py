@@ -6,8 +6,9 @@ from typing import Literal, Self, get_args
 
 from pydantic import Field, model_validator
 
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+
 from ..meaning.topics import TopicName, topics
 from .effect_kinds import Effect, EffectKind
 from .settings import Setting

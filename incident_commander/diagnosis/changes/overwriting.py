@@ -3,9 +3,9 @@
 from collections.abc import Iterable, Sequence
 from datetime import timedelta
 
-from ...domain.account import Resource
-from ...domain.telemetry import Change
-from ...domain.texts.wording import listed, setting_value
+from incident_commander.core.aws.account import Resource
+from incident_commander.core.telemetry import Change
+from incident_commander.core.texts.wording import listed, setting_value
 
 _ONE_RELEASE = timedelta(minutes=2)
 """The time within which the calls and reports of one release follow each other."""

@@ -3,8 +3,9 @@
 import re
 from typing import Literal
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Change
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change
+
 from ..call_graph import mentioned
 from ..vocabulary import word_set
 

@@ -2,8 +2,9 @@
 
 from dataclasses import dataclass, field
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Observations
+
 from ..anomalies.deviations import Deviation
 from ..call_graph import CallGraph
 from ..first_symptoms import FirstSymptoms

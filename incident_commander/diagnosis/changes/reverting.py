@@ -3,9 +3,10 @@
 import re
 from itertools import chain
 
-from ...domain.cluster import Workload
-from ...domain.findings import Hypothesis
-from ...domain.telemetry import Change, GitOps, Observations
+from incident_commander.core.diagnosis.findings import Hypothesis
+from incident_commander.core.kubernetes import Workload
+from incident_commander.core.telemetry import Change, GitOps, Observations
+
 from .managers import gitops_of, managed_text, manager_in
 
 COMMIT = re.compile(r"[0-9a-f]{7,40}")

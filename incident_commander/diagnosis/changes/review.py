@@ -8,9 +8,10 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind
-from ...domain.telemetry import Change, Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.telemetry import Change, Observations
+
 from ..observations import Observation
 from ..vocabulary import word_set
 from .effects import is_rollout

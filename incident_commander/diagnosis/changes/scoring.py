@@ -7,8 +7,9 @@ frequent and most are harmless.
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from ...domain.base import ServiceName
-from ...domain.texts.wording import as_sentence, full_stop
+from incident_commander.core.base import ServiceName
+from incident_commander.core.texts.wording import as_sentence, full_stop
+
 from ..meaning.topics import specificity
 from ..observations import Observation
 from . import explanations

@@ -4,8 +4,8 @@ import math
 import re
 
 from .amounts import value_text
-from .code_contracts import BROKEN_CONTRACT_WEIGHT, is_name
-from .code_features import features
+from .code.contracts import BROKEN_CONTRACT_WEIGHT, is_name
+from .code.features import features
 from .diffs import Hunk, emits_telemetry
 from .effect_kinds import Effect
 from .settings import Setting, option_changed, settings_in, words_of

@@ -6,8 +6,9 @@ Each effect of a change is scored in each service where the change took effect, 
 from collections.abc import Sequence
 from dataclasses import replace
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Change, Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change, Observations
+
 from . import explanations
 from .effects import effects_of
 from .in_effect import ChangeInEffect, changes_in_effect

@@ -8,16 +8,17 @@ from datetime import datetime
 from functools import cached_property
 from typing import TYPE_CHECKING, Literal
 
-from ...domain.account import Resource
-from ...domain.base import ServiceName
-from ...domain.cluster import Object, Template
-from ...domain.findings import Cure, Defect, FaultKind
-from ...domain.telemetry import Change
+from incident_commander.core.aws.account import Resource
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Cure, Defect, FaultKind
+from incident_commander.core.kubernetes import Object, Template
+from incident_commander.core.telemetry import Change
+
 from ..clues import Clue
 
 if TYPE_CHECKING:  # the cluster package imports this module
-    from ..cluster.apps import App
-    from ..cluster.failing_pods import FailingPods
+    from incident_commander.platforms.kubernetes.defects.apps import App
+    from incident_commander.platforms.kubernetes.defects.failing_pods import FailingPods
 
 # The levels of certainty that a defect has an impact. They are set by hand, and are not probabilities.
 PROVEN = 1.0

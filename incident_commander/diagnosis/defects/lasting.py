@@ -3,7 +3,8 @@
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 
-from ...domain.findings import Defect
+from incident_commander.core.diagnosis.findings import Defect
+
 from .detected import POSSIBLE, PROBABLE, DetectedDefect
 
 _MIN_DURATION = timedelta(minutes=10)

@@ -13,7 +13,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+
 from ..anomalies.deviations import clean
 from ..anomalies.medians import running_median
 from .crossing import Forecast, first_passages, forecast_of

@@ -13,7 +13,7 @@ Makridakis et al. 2020, on why simple combinations win the M competitions). The 
 import numpy as np
 import numpy.typing as npt
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
 
 IndexArray = npt.NDArray[np.int64]
 

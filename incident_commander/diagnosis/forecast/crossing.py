@@ -5,7 +5,7 @@ from typing import Self
 
 import numpy as np
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
 
 MEDIAN = 0.5
 TINY = 1e-150

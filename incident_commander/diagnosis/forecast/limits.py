@@ -15,7 +15,8 @@ from typing import Literal
 import numpy as np
 import numpy.typing as npt
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+
 from ..anomalies.deviations import clean
 from ..anomalies.medians import running_median
 from .continuation import IndexArray, continuations

@@ -6,7 +6,8 @@ distort it. The spread of the pairwise slopes measures the uncertainty of the tr
 
 import numpy as np
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+
 from .crossing import MEDIAN, TINY, Forecast, weighted_quantile
 
 _BINS = 24

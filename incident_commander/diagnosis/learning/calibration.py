@@ -4,7 +4,7 @@ import math
 
 from pydantic import Field
 
-from ...domain.base import Value
+from incident_commander.core.base import Value
 
 Z95 = 1.959964
 """The 97.5 % quantile of the normal distribution."""

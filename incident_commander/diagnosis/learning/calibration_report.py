@@ -4,7 +4,8 @@ from pathlib import Path
 
 from pydantic import ValidationError
 
-from ...domain.base import UtcDatetime, Value
+from incident_commander.core.base import UtcDatetime, Value
+
 from .calibration import Band, LogOdds, Reliability
 
 REPORT = Path(__file__).with_name("calibration.json")

@@ -10,8 +10,9 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+
 from ..root_cause.evidence import Row
 from ..weights import Weights
 

@@ -9,11 +9,11 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 
-from ...domain.alert import Alert
-from ...domain.findings import Anomaly, Evidence
-from ...domain.memory import Cause, Experience, Memory, Recalled, Similar, Tried, Witness
-from ...domain.provenance import Provenance, ProvenanceKind
-from ...domain.texts.wording import words
+from incident_commander.core.alert import Alert
+from incident_commander.core.diagnosis.findings import Anomaly, Evidence
+from incident_commander.core.diagnosis.memory import Cause, Experience, Memory, Recalled, Similar, Tried, Witness
+from incident_commander.core.provenance import Provenance, ProvenanceKind
+from incident_commander.core.texts.wording import words
 
 LIMIT = 5
 """The maximum number of similar incidents to return."""

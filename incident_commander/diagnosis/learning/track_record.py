@@ -6,9 +6,10 @@ All statistics are based on counts or sums of squared errors.
 import math
 from collections.abc import Sequence
 
-from ...domain.ballot import VOTERS, Voter
-from ...domain.base import IncidentId, Value
-from ...domain.memory import Cause, Memory, Tried
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.diagnosis.memory import Cause, Memory, Tried
+from incident_commander.core.fixes.ballot import VOTERS, Voter
+
 from .calibration import wilson_interval
 
 WINDOW = 20

@@ -9,8 +9,9 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import LogRecord, Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import LogRecord, Observations
+
 from ..vocabulary import word_set
 
 _IDENTITY = word_set("identity arn principal principalid username user actor subject role assumedrole serviceaccount")

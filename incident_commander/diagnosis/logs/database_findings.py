@@ -2,11 +2,11 @@
 
 from collections.abc import Collection, Sequence
 
-from ...domain.base import ServiceName
-from ...domain.findings import Evidence, Hypothesis
-from ...domain.provenance import Provenance
-from ...domain.telemetry import DATABASE_FINDING, LogRecord, Observations
-from ...domain.texts.wording import full_stop
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Evidence, Hypothesis
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import DATABASE_FINDING, LogRecord, Observations
+from incident_commander.core.texts.wording import full_stop
 
 _MAX_FINDINGS = 8
 """The number of findings that are added to one hypothesis. More would bury the evidence that has weight."""

@@ -10,9 +10,10 @@ from datetime import datetime
 from functools import lru_cache
 from typing import Literal
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import LogRecord
-from ...domain.texts.wording import counted
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.core.texts.wording import counted
+
 from ..call_graph import mentioned
 from ..words import quoted
 from .templates import Template, mine_templates

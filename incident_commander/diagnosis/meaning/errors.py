@@ -6,7 +6,8 @@ from dataclasses import dataclass
 from functools import cache, lru_cache
 from typing import NamedTuple
 
-from ...domain.findings import FaultKind
+from incident_commander.core.diagnosis.findings import FaultKind
+
 from .exception_lines import EXCEPTION_LINE, is_exception_line, without_long_urls
 from .observation_kinds import NOT_REACHED, observation_kind, observation_kinds
 

@@ -8,7 +8,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 
-from ...domain.risk import RiskKind
+from incident_commander.core.diagnosis.risk import RiskKind
+
 from .lexicon import (
     MeasureKind,
     first_match,

@@ -8,8 +8,8 @@ from typing import Literal, Self, TypeVar, get_args
 
 from pydantic import model_validator
 
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
 
 MeasureKind = Literal[
     "requests", "errors", "duration", "waiting", "usage", "limit", "backlog", "progress", "state", "restarts", "none"

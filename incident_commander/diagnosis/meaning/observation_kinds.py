@@ -8,10 +8,11 @@ from typing import Literal, Self
 
 from pydantic import Field, field_validator, model_validator
 
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
-from ...domain.findings import FaultKind
-from ...domain.texts.title_limit import TitleTemplate
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.texts.title_limit import TitleTemplate
+
 from .topics import TopicName, topics
 
 CONNECTING = frozenset(("refused", "unreachable", "timed_out", "unavailable"))

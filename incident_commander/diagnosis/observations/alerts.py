@@ -2,8 +2,9 @@
 
 from collections.abc import Iterator
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Observations
+
 from ..meaning.errors import ParsedError, parse_error
 from ..meaning.observation_kinds import observation_kind
 from .components import Components

@@ -4,8 +4,9 @@ import re
 from collections.abc import Sequence, Set
 from dataclasses import dataclass, replace
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Observations
+
 from ..meaning.observation_kinds import CALLER_MAY_CAUSE, CONNECTING, SIDE_EFFECTS, STOPPED, observation_kinds
 from .components import Components
 from .observation import DOUBTFUL_FACTOR, MIN_SIGNIFICANT_STRENGTH, Observation, ObservationIndex

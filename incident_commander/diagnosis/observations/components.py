@@ -3,12 +3,19 @@
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 
-from ...domain.base import ServiceName
-from ...domain.discovery.draft import Draft
-from ...domain.discovery.hosts import Address
-from ...domain.discovery.mentions import dependencies_in
-from ...domain.discovery.programs import program, program_in_name, program_named, programs_in, protocols_in
-from ...domain.telemetry import Topology
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.hosts import Address
+from incident_commander.core.discovery.mentions import dependencies_in
+from incident_commander.core.discovery.programs import (
+    program,
+    program_in_name,
+    program_named,
+    programs_in,
+    protocols_in,
+)
+from incident_commander.core.telemetry import Topology
+
 from ..call_graph import CallGraph
 from ..meaning import peer_labels
 from ..meaning.errors import ParsedError

@@ -2,8 +2,9 @@
 
 from collections.abc import Set
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import MetricSeries, Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import MetricSeries, Observations
+
 from ..meaning.observation_kinds import STOPPED
 from .observation import ObservationIndex
 from .period import Period

@@ -3,10 +3,11 @@
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-from ...domain.base import ServiceName
-from ...domain.findings import Cure
-from ...domain.telemetry import MetricSeries, Signal
-from ...domain.texts.wording import as_sentence, full_stop
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Cure
+from incident_commander.core.telemetry import MetricSeries, Signal
+from incident_commander.core.texts.wording import as_sentence, full_stop
+
 from ..meaning.metric_kinds import meaning_of
 from ..meaning.observation_kinds import observation_kind
 from ..meaning.topics import TopicName

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ...domain.telemetry import MetricSeries
+from incident_commander.core.telemetry import MetricSeries
 
 BASELINE_MARGIN_SECONDS = 240.0
 """How long before the onset the baseline ends, because a cause comes before its symptoms."""

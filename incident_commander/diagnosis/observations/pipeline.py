@@ -1,10 +1,11 @@
 """The steps that lead from raw telemetry to observations."""
 
-from ...domain.telemetry import Observations
+from incident_commander.core.telemetry import Observations
+from incident_commander.platforms.hosts.defects import read_hosts
+
 from .alerts import read_alerts
 from .attribution import attribute
 from .components import Components
-from .hosts import read_hosts
 from .logs import read_logs
 from .observation import Observation
 from .period import Period

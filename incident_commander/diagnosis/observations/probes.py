@@ -3,8 +3,9 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import MetricSeries, Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import MetricSeries, Observations
+
 from ..meaning.errors import parse_error
 from .observation import Observation
 

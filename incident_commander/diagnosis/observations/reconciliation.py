@@ -8,9 +8,10 @@ as they were before any correction.
 from collections.abc import Callable, Sequence, Set
 from dataclasses import dataclass, replace
 
-from ...domain.base import ServiceName
-from ...domain.cloudwatch_names import cloudwatch_name
-from ...domain.telemetry import Observations
+from incident_commander.core.aws.cloudwatch_names import cloudwatch_name
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Observations
+
 from ..meaning.metric_kinds import meaning_of
 from ..meaning.observation_kinds import (
     CALLER_MAY_CAUSE,

@@ -10,8 +10,9 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import MetricSeries, Observations, from_epoch
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import MetricSeries, Observations, from_epoch
+
 from .components import Components
 from .observation import Observation
 from .period import Period

@@ -6,9 +6,10 @@ from datetime import UTC, datetime
 
 import numpy as np
 
-from ...domain.findings import Defect
-from ...domain.risk import Capacity, Risk, risk_id
-from ...domain.telemetry import Change, FloatArray
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.diagnosis.risk import Capacity, Risk, risk_id
+from incident_commander.core.telemetry import Change, FloatArray
+
 from ..anomalies.deviations import clean
 from ..forecast import Forecast, time_to_limit
 from ..forecast.trend_line import line_to_limit

@@ -5,7 +5,8 @@ The thresholds were chosen on even seeds of `bench risks`.
 
 import numpy as np
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+
 from .steady_growth import BLOCKS, DAY, MIN_EVEN_RISE, Growth, scale_of
 
 _NEARLY_FULL_SHARE = 0.1

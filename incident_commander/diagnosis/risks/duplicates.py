@@ -5,8 +5,9 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from ...domain.risk import Capacity, Risk
-from ...domain.telemetry import FloatArray, MetricSeries
+from incident_commander.core.diagnosis.risk import Capacity, Risk
+from incident_commander.core.telemetry import FloatArray, MetricSeries
+
 from .sentences import shared_evidence
 
 _MAX_LAG_SECONDS = 300.0

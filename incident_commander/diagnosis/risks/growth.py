@@ -2,7 +2,8 @@
 
 import numpy as np
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+
 from .cycles import ends_with_the_day, line_of_peaks, without_daily_pattern, without_restarts
 from .steady_growth import BLOCKS, DAY, REACH, Growth, Window, are_gradual, growth_in
 

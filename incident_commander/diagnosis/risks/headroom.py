@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
 
 _MIN_CHANGE_SHARE = 0.001
 """A limit has changed if it moved by this share of the room that is left. Smaller moves are rounding."""

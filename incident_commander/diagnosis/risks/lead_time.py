@@ -6,8 +6,9 @@ The thresholds were chosen on even seeds of `bench risks` and of the lab's serie
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
-from ...domain.risk import RiskKind
-from ...domain.telemetry import FloatArray
+from incident_commander.core.diagnosis.risk import RiskKind
+from incident_commander.core.telemetry import FloatArray
+
 from .cycles import restarts
 from .steady_growth import DAY, Growth, scale_of
 

@@ -2,8 +2,9 @@
 
 import numpy as np
 
-from ...domain.risk import Capacity
-from ...domain.telemetry import FloatArray
+from incident_commander.core.diagnosis.risk import Capacity
+from incident_commander.core.telemetry import FloatArray
+
 from .steady_growth import DAY, MAX_HORIZON_SECONDS
 
 _OVERDUE_SHARE = 0.75

@@ -6,9 +6,10 @@ from datetime import datetime, timedelta
 
 import numpy as np
 
-from ...domain.risk import CERTIFICATE, Capacity, Risk, RiskKind
-from ...domain.telemetry import Change
-from ...domain.texts.wording import counted, listed, one_line, quantity
+from incident_commander.core.diagnosis.risk import CERTIFICATE, Capacity, Risk, RiskKind
+from incident_commander.core.telemetry import Change
+from incident_commander.core.texts.wording import counted, listed, one_line, quantity
+
 from .steady_growth import DAY, Growth
 
 ADVICE: dict[RiskKind, str] = {

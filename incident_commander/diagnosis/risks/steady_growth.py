@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
 
 DAY = 86400.0
 MAX_HORIZON_SECONDS = 14 * DAY

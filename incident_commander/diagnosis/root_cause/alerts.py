@@ -4,9 +4,10 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind
-from ...domain.telemetry import AlertSignal, FloatArray, MetricSeries, Topology
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.telemetry import AlertSignal, FloatArray, MetricSeries, Topology
+
 from ..anomalies.deviations import clean, deviation_of_each
 from ..first_symptoms import step_from_threshold
 from ..meaning.lexicon import words_in

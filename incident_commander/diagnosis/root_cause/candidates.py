@@ -4,18 +4,19 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+
 from ..anomalies.deviations import Deviation
 from ..anomalies.outliers import outliers
 from ..clues import SLIGHT, Clue, Lead
 from ..meaning.metric_kinds import meaning_of
-from .affected_services import is_machine
 from .context import Candidate, CauseContext
 from .explaining_away import explained_by_dependencies, load_sources
+from .incident_reading import USUAL_ALERT_DELAY_SECONDS, IncidentReading
 from .leads import Leads
 from .origin.observed_origin import observed_origin
-from .reading import USUAL_ALERT_DELAY_SECONDS, IncidentReading
+from .report.affected_services import is_machine
 from .requirements import has_evidence_for
 from .resources import fault_shown, is_symptom, own_strength
 from .traces.request_changes import RequestChanges, request_changes

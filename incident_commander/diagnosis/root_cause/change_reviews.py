@@ -2,9 +2,10 @@
 
 from dataclasses import replace
 
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind
-from ...domain.telemetry import Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.telemetry import Observations
+
 from ..changes.problem import Problem, error_and_normal_text
 from ..changes.review import Review, review_changes
 from ..clues import Lead

@@ -2,13 +2,14 @@
 
 from dataclasses import dataclass
 
-from ...domain.findings import FaultKind, Hypothesis, Verdict
-from ...domain.telemetry import Gap, Observations, Signal
+from incident_commander.core.diagnosis.findings import FaultKind, Hypothesis, Verdict
+from incident_commander.core.telemetry import Gap, Observations, Signal
+
 from .context import CauseContext
 from .false_alarms import FalseAlarm, find_false_alarm
-from .main_observation import state_behind
 from .proof import Proof, proof_of
 from .ranking import Ranking
+from .report.main_observation import state_behind
 
 CONFIRMED = 0.85
 """The minimum probability of a confirmed cause."""

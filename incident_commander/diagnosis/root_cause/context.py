@@ -4,16 +4,17 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+
 from ..anomalies.deviations import Deviation
 from ..changes.releases.judging import JudgedRelease
 from ..changes.review import Review
 from ..clues import Clue, Lead, Transient
 from ..weights import prior_weights
+from .incident_reading import IncidentReading
 from .leads import Leads
 from .plugin_rules import weight_of
-from .reading import IncidentReading
 from .traces.request_changes import RequestChanges
 from .walk import Walk
 

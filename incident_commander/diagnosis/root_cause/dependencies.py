@@ -3,11 +3,12 @@
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
-from ...domain.base import ServiceName
-from ...domain.discovery.hosts import Address
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.hosts import Address
+
 from ..call_graph import reached_from
 from ..observations import Observation
-from .reading import IncidentReading
+from .incident_reading import IncidentReading
 
 _CLEARLY_EARLIER_SECONDS = 45.0
 """How much earlier one observation must begin than another to count as first. This is three usual scrape intervals."""

@@ -2,12 +2,13 @@
 
 from dataclasses import replace
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Observations
+
 from ..anomalies.deviations import deviations_seen
 from ..call_graph import CallGraph, call_graph
 from ..meaning.metric_kinds import NO_TROUBLE
-from .reading import IncidentReading
+from .incident_reading import IncidentReading
 
 MAX_SUSPECTS = 24
 """The number of services whose detailed telemetry is collected. Each one adds queries while responders are waiting."""

@@ -5,16 +5,17 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from ...domain.base import ServiceName
-from ...domain.findings import Defect, FaultKind, Impact
-from ...extensions.contracts import MAX_WEIGHT
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Defect, FaultKind, Impact
+from incident_commander.core.extensions.contracts import MAX_WEIGHT
+
 from ..clues import Clue
 from ..weights import Weights, prior_weights
 from .context import Candidate, CauseContext
 from .links import Link, link_of
 from .plugin_rules import PREFIX, weight_of
 from .registry import CANDIDATE_RULES
-from .remedies import settings_only
+from .report.remedies import settings_only
 from .resources import harm_now
 
 _MIN_CLUE_STRENGTH = 0.02

@@ -7,9 +7,10 @@ a caller to its dependencies.
 import math
 from collections.abc import Mapping, Sequence
 
-from ...domain.base import ServiceName
+from incident_commander.core.base import ServiceName
+
 from .context import HOSTILE_FAULTS, LOAD_FAULTS, Candidate, ExplainedShare
-from .reading import IncidentReading
+from .incident_reading import IncidentReading
 from .resources import GROWN, SIMULTANEOUS_SECONDS, WAITING, is_symptom, traffic_factor
 
 _SCRAPE_INTERVAL_SECONDS = 15.0

@@ -2,13 +2,14 @@
 
 from dataclasses import dataclass, replace
 
-from ...domain.texts.title_limit import first_that_fits
+from incident_commander.core.texts.title_limit import first_that_fits
+
 from ..meaning.observation_kinds import HOST_CHANGES
 from ..observations import Observation
 from ..words import quoted
 from .context import CauseContext
-from .headline import Statement
-from .reading import IncidentReading
+from .incident_reading import IncidentReading
+from .report.headline import Statement
 from .requirements import has_evidence_for
 
 _MIN_PROBLEM_STRENGTH = 0.4

@@ -1,8 +1,9 @@
 """Says what to do on a host about a cause, if the host's probe shows what is wrong there."""
 
-from ...domain.base import ServiceName
-from ...domain.findings import Defect, FaultKind, Hypothesis
-from ...domain.telemetry import from_epoch
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Defect, FaultKind, Hypothesis
+from incident_commander.core.telemetry import from_epoch
+
 from ..meaning.observation_kinds import HOST_CHANGES
 from ..observations import Observation
 from ..observations.observation import Advice

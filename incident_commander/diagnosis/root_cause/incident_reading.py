@@ -9,28 +9,29 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
 
-from ...domain.account import AccountState
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind
-from ...domain.telemetry import AlertSignal, MetricSeries, Observations, from_epoch
-from ..account import defects as of_accounts
-from ..account.view import Account
+from incident_commander.core.aws.account import AccountState
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations, from_epoch
+from incident_commander.platforms.aws.defects import defects as of_accounts
+from incident_commander.platforms.aws.defects.view import Account
+from incident_commander.platforms.kubernetes.defects.defects import causes_in
+from incident_commander.platforms.kubernetes.defects.events import without_events
+from incident_commander.platforms.kubernetes.defects.view import Cluster
+
 from ..anomalies.deviations import Deviation, deviations_seen
 from ..anomalies.shifts import Shift, is_background, shifts_at
 from ..call_graph import CallGraph, call_graph
 from ..changes.releases.judging import JudgedRelease, judge_releases
 from ..clues import STRONG
-from ..cluster.defects import causes_in
-from ..cluster.events import without_events
-from ..cluster.view import Cluster
 from ..defects.detected import DetectedDefect
 from ..first_symptoms import FirstSymptoms, alert_spans, error_spans
 from ..logs.patterns import Pattern, rising_patterns
 from ..meaning.metric_kinds import NO_TROUBLE, meaning_of
 from ..observations import Components, Observation, Period, observe
 from ..observations.symptoms import find_symptoms
-from .affected_services import is_machine
 from .alerts import ReadAlert, read_alert, service_in_metrics
+from .report.affected_services import is_machine
 from .resources import SIMULTANEOUS_SECONDS, fault_of, is_symptom, jumped, own_strength
 
 USUAL_ALERT_DELAY_SECONDS = 180.0

@@ -2,15 +2,16 @@
 
 from dataclasses import dataclass, replace
 
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind
-from ...domain.plugins import PluginChoice
-from ...domain.telemetry import Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.extensions.choice import PluginChoice
+from incident_commander.core.telemetry import Observations
+
 from ..call_graph import CallGraph
 from ..changes.failed_rollouts import with_failed_rollouts
 from ..clues import Lead, Transient
+from .incident_reading import IncidentReading, reading_of
 from .plugin_rules import plugin_leads
-from .reading import IncidentReading, reading_of
 from .registry import FOR_ALL_AGENTS, LEAD_RULES, load_rules
 from .requirements import has_evidence_for
 

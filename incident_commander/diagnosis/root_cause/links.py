@@ -2,12 +2,13 @@
 
 from typing import Literal
 
-from ...domain.base import ServiceName
+from incident_commander.core.base import ServiceName
+
 from ..call_graph import mentioned
 from ..observations.components import hosts_in
 from .context import HOSTILE_FAULTS, LOAD_FAULTS, Candidate, CauseContext
 from .dependencies import stores_behind
-from .reading import IncidentReading
+from .incident_reading import IncidentReading
 
 Link = Literal["known", "weak", "none"]
 """How a cause is linked to the alerts.

@@ -4,20 +4,21 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from ...domain.base import ServiceName
-from ...domain.findings import Diagnosis, Impact
-from ...domain.memory import Witness
-from ...domain.plugins import PluginChoice
-from ...domain.telemetry import Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis, Impact
+from incident_commander.core.diagnosis.memory import Witness
+from incident_commander.core.extensions.choice import PluginChoice
+from incident_commander.core.telemetry import Observations
+
 from .candidates import list_candidates
 from .change_reviews import with_change_reviews
 from .confidence import Confidence, judge_confidence
 from .dependencies import find_dependencies
 from .evidence import GatheredEvidence, gather_evidence
-from .explanation import explain
+from .incident_reading import IncidentReading
 from .leads import suggest_leads
 from .ranking import NO_ADJUSTMENTS, Adjustments, Ranking, rank
-from .reading import IncidentReading
+from .report.explanation import explain
 from .states import assess_states
 from .walk import walk_from_alerts
 

@@ -4,15 +4,16 @@ from collections.abc import Iterator
 from functools import partial
 from itertools import islice
 
-from ...domain.base import ServiceName
-from ...domain.plugins import PluginChoice
-from ...domain.telemetry import Observations
-from ...extensions.contracts import MAX_WEIGHT, EvidenceRule, Finding
-from ...extensions.loading import rule_plugins
-from ...extensions.plugin import PluginFailed
+from incident_commander.core.base import ServiceName
+from incident_commander.core.extensions.choice import PluginChoice
+from incident_commander.core.extensions.contracts import MAX_WEIGHT, EvidenceRule, Finding
+from incident_commander.core.extensions.loading import rule_plugins
+from incident_commander.core.extensions.plugin import PluginFailed
+from incident_commander.core.telemetry import Observations
+
 from ..clues import Clue, Lead
 from ..weights import Weights
-from .reading import IncidentReading
+from .incident_reading import IncidentReading
 
 FIND_SECONDS = 5.0
 """The time limit for one rule in one diagnosis."""

@@ -10,9 +10,10 @@ to an alert, and nothing that rules it out. A confirmed cause also needs a secon
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind
-from ...domain.telemetry import Signal
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.telemetry import Signal
+
 from ..clues import SLIGHT
 from ..defects.detected import CERTAIN, PROVEN
 from ..meaning.observation_kinds import observation_kind

@@ -9,18 +9,19 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from ...domain.base import ServiceName
-from ...domain.findings import Evidence, Hypothesis
-from ...domain.memory import Cause, Witness
-from ...domain.telemetry import Observations, from_epoch
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Evidence, Hypothesis
+from incident_commander.core.diagnosis.memory import Cause, Witness
+from incident_commander.core.telemetry import Observations, from_epoch
+
 from ..anomalies.deviations import Deviation
 from ..changes.review import Review
 from ..weights import Weights, shipped_weights
-from .affected_services import affected_services
 from .context import CauseContext
 from .evidence import GatheredEvidence, Row, Suspect
 from .links import Link
 from .plugin_rules import weight_of
+from .report.affected_services import affected_services
 from .resources import SIMULTANEOUS_SECONDS
 
 _UNLISTED_CAUSE_PROBABILITY = 0.03

@@ -8,9 +8,10 @@ their weights, so the same clues can be weighed in different ways.
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
-from ...extensions.entry_points import built_in
+from incident_commander.core.extensions.entry_points import built_in
+
 from ..clues import Clue, Lead, Transient
-from .reading import IncidentReading
+from .incident_reading import IncidentReading
 
 if TYPE_CHECKING:
     from .context import Candidate, CauseContext

@@ -2,10 +2,11 @@
 
 from collections.abc import Iterator
 
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+
 from ..meaning.observation_kinds import has_requirements
-from .reading import IncidentReading
+from .incident_reading import IncidentReading
 from .resources import GROWN, nearly_used_up, traffic_factor
 
 _MIN_POOL_USAGE = 0.8

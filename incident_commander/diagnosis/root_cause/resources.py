@@ -4,9 +4,10 @@ import math
 
 import numpy as np
 
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind, Impact
-from ...domain.telemetry import MetricSeries, ServiceKind
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind, Impact
+from incident_commander.core.telemetry import MetricSeries, ServiceKind
+
 from ..anomalies.deviations import Deviation, clean
 from ..meaning.lexicon import Resource, words_in
 from ..meaning.metric_kinds import meaning_of

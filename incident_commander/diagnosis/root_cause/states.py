@@ -9,12 +9,13 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from ...domain.base import ServiceName
+from incident_commander.core.base import ServiceName
+
 from ..meaning.observation_kinds import HOST_CHANGES
 from ..observations import Observation
 from ..observations.observation import follows
 from .dependencies import Dependencies
-from .reading import IncidentReading
+from .incident_reading import IncidentReading
 from .requirements import has_evidence_for
 
 CLEAR_STRENGTH = 0.6

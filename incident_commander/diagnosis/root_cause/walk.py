@@ -3,11 +3,12 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from ...domain.base import ServiceName
+from incident_commander.core.base import ServiceName
+
 from ..meaning.observation_kinds import HOST_CHANGES
 from ..observations.observation import MIN_SIGNIFICANT_STRENGTH, Observation, follows
 from .dependencies import Dependencies
-from .reading import IncidentReading
+from .incident_reading import IncidentReading
 from .states import CLEAR_STRENGTH, POSSIBLE_PATH_WEIGHT, State
 
 _UNKNOWN_PATH_WEIGHT = 0.6

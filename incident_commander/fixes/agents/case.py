@@ -3,14 +3,14 @@
 from dataclasses import dataclass
 from datetime import datetime
 
-from ..domain.alert import Alert
-from ..domain.findings import Defect, Diagnosis, Impact
-from ..domain.incident import Incident
-from ..domain.memory import NOTHING_RECALLED, Recalled, Witness
-from ..domain.plugins import PluginChoice
-from ..domain.policy import Notice
-from ..domain.risk import Capacity
-from ..domain.telemetry import Observations
+from incident_commander.core.alert import Alert
+from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Impact
+from incident_commander.core.diagnosis.memory import NOTHING_RECALLED, Recalled, Witness
+from incident_commander.core.diagnosis.risk import Capacity
+from incident_commander.core.extensions.choice import PluginChoice
+from incident_commander.core.fixes.policy import Notice
+from incident_commander.core.incident import Incident
+from incident_commander.core.telemetry import Observations
 
 
 @dataclass(frozen=True, slots=True)

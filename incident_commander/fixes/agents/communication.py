@@ -4,32 +4,33 @@ from collections.abc import Iterator
 
 from pydantic import Field
 
-from ..actions.catalogue import load_catalogue
-from ..analysis.anomalies.deviations import Deviation, clean, deviations_seen
-from ..analysis.forecast.limits import time_to_limit
-from ..analysis.meaning.metric_kinds import meaning_of
-from ..analysis.root_cause.leads import Leads
-from ..analysis.root_cause.reading import reading_of
-from ..analysis.root_cause.resources import is_symptom
-from ..domain.ballot import Judgement
-from ..domain.base import ServiceName, Value
-from ..domain.findings import Evidence
-from ..domain.plan import Action, Plan
-from ..domain.policy import Notice
-from ..domain.telemetry import Observations, Topology
-from ..domain.texts.wording import listed
-from .account_opinions import relieves_alerts
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.findings import Evidence
+from incident_commander.core.fixes.ballot import Judgement
+from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.fixes.policy import Notice
+from incident_commander.core.telemetry import Observations, Topology
+from incident_commander.core.texts.wording import listed
+from incident_commander.diagnosis.anomalies.deviations import Deviation, clean, deviations_seen
+from incident_commander.diagnosis.forecast.limits import time_to_limit
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.root_cause.incident_reading import reading_of
+from incident_commander.diagnosis.root_cause.leads import Leads
+from incident_commander.diagnosis.root_cause.resources import is_symptom
+from incident_commander.incidents.postmortem import postmortem
+from incident_commander.incidents.updates import Moment, draft_update
+from incident_commander.platforms.aws.actions.opinions import relieves_alerts
+from incident_commander.platforms.hosts.actions.opinions import helps_users
+from incident_commander.platforms.kubernetes.actions.opinions import affects_customers
+
+from ..catalogue import load_catalogue
 from .case import Case
-from .cluster_opinions import affects_customers
 from .customer_paths import MIN_FAILING_TRACES, RECENT_SECONDS, FailingPaths, blame_from_logs, failing_paths
-from .hosts.opinions import helps_users
 from .leads import leads_without_changes, strength_by_service, support_for
 from .metric_evidence import metric_evidence
 from .objections import Objection, nobody_notices, objections, with_objections
 from .opinions import Opinions, opinions
-from .postmortem import postmortem
 from .preference import EVEN_ODDS, Rating, abstain, best_of, choose
-from .updates import Moment, draft_update
 
 __all__ = ["NAME", "CommunicationFindings", "Moment", "draft_update", "examine", "judge", "postmortem"]
 

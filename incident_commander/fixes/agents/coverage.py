@@ -3,7 +3,7 @@
 If only a few services have metrics, an agent is less confident in a finding that nothing is wrong.
 """
 
-from ..domain.telemetry import Observations
+from incident_commander.core.telemetry import Observations
 
 
 def coverage(telemetry: Observations) -> float:

@@ -4,15 +4,15 @@ import re
 from collections.abc import Sequence
 from datetime import timedelta
 
-from ..analysis.call_graph import CallGraph
-from ..analysis.root_cause.reading import IncidentReading
-from ..domain.account import Resource
-from ..domain.base import ServiceName
-from ..domain.cluster import Autoscaler
-from ..domain.cluster.revisions import ends_of
-from ..domain.findings import Cure, Defect
-from ..domain.plan import ActionName, Plan
-from ..domain.telemetry import Observations
+from incident_commander.core.aws.account import Resource
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Cure, Defect
+from incident_commander.core.fixes.plan import ActionName, Plan
+from incident_commander.core.kubernetes import Autoscaler
+from incident_commander.core.kubernetes.revisions import ends_of
+from incident_commander.core.telemetry import Observations
+from incident_commander.diagnosis.call_graph import CallGraph
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
 
 SHOWN = 0.9
 """The score of a fix that the current state confirms. It is below 1, because any action can fail."""

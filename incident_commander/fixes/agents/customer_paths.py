@@ -5,10 +5,10 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from statistics import median
 
-from ..analysis.call_graph import mentioned
-from ..analysis.logs.patterns import Pattern
-from ..domain.base import ServiceName
-from ..domain.telemetry import Span
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Span
+from incident_commander.diagnosis.call_graph import mentioned
+from incident_commander.diagnosis.logs.patterns import Pattern
 
 RECENT_SECONDS = 600.0
 """How far back to analyse the traces of customer requests. Older requests do not reflect the current state."""

@@ -4,21 +4,28 @@ import math
 from dataclasses import replace
 from typing import NamedTuple
 
-from ..actions.catalogue import load_catalogue
-from ..analysis.anomalies.deviations import Deviation, deviations_seen
-from ..analysis.clues import Lead
-from ..analysis.root_cause.lead_rules.releases import blamed_release
-from ..analysis.root_cause.resources import fault_shown, harm_now, is_symptom, own_strength, waits_for_callee
-from ..domain.ballot import Judgement
-from ..domain.base import ServiceName, Value
-from ..domain.findings import Anomaly, Evidence, FaultKind
-from ..domain.plan import Action, Plan
-from ..domain.telemetry import Observations, Topology
-from .account_opinions import is_still_failing
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.findings import Anomaly, Evidence, FaultKind
+from incident_commander.core.fixes.ballot import Judgement
+from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.telemetry import Observations, Topology
+from incident_commander.diagnosis.anomalies.deviations import Deviation, deviations_seen
+from incident_commander.diagnosis.clues import Lead
+from incident_commander.diagnosis.root_cause.lead_rules.releases import blamed_release
+from incident_commander.diagnosis.root_cause.resources import (
+    fault_shown,
+    harm_now,
+    is_symptom,
+    own_strength,
+    waits_for_callee,
+)
+from incident_commander.platforms.aws.actions.opinions import is_still_failing
+from incident_commander.platforms.hosts.actions.opinions import is_failing_on_host
+from incident_commander.platforms.kubernetes.actions.opinions import fails_now
+
+from ..catalogue import load_catalogue
 from .case import Case
-from .cluster_opinions import fails_now
 from .coverage import coverage
-from .hosts.opinions import is_failing_on_host
 from .leads import PROCESS_FAULTS, leads_without_changes
 from .metric_evidence import metric_evidence
 from .objections import Objection, objections, starts_elsewhere, with_objections

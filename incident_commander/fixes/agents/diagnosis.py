@@ -1,6 +1,6 @@
 """The diagnosis agent, which finds the root cause and votes for the plan that fixes it.
 
-The diagnosis itself is in `analysis/root_cause/pipeline.py`.
+The diagnosis itself is in `diagnosis/root_cause/pipeline.py`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -8,26 +8,35 @@ from datetime import datetime
 
 from pydantic import Field
 
-from ..actions.catalogue import load_catalogue
-from ..analysis.changes.effects import flags_read
-from ..analysis.changes.review import Review
-from ..analysis.root_cause.confidence import CONFIRMED, LIKELY
-from ..analysis.root_cause.context import CauseContext
-from ..analysis.root_cause.evidence import Row
-from ..analysis.root_cause.next_step import step_for_observation
-from ..analysis.root_cause.pipeline import Analysis, analyse
-from ..analysis.root_cause.ranking import Adjustments
-from ..analysis.root_cause.remedies import remedy_for
-from ..analysis.weights import Weights
-from ..domain.ballot import Judgement
-from ..domain.base import Digest, ServiceName, Value
-from ..domain.findings import Defect, Diagnosis, Evidence, Hypothesis, Impact, Remediation, ReviewedChange
-from ..domain.memory import Witness
-from ..domain.plan import Plan
-from ..domain.telemetry import Change, Observations
-from ..domain.texts.fault_texts import hypothesis_phrase
-from ..domain.texts.titles import diagnosis_title
-from ..domain.texts.wording import share
+from incident_commander.core.base import Digest, ServiceName, Value
+from incident_commander.core.diagnosis.findings import (
+    Defect,
+    Diagnosis,
+    Evidence,
+    Hypothesis,
+    Impact,
+    Remediation,
+    ReviewedChange,
+)
+from incident_commander.core.diagnosis.memory import Witness
+from incident_commander.core.fixes.ballot import Judgement
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.telemetry import Change, Observations
+from incident_commander.core.texts.fault_texts import hypothesis_phrase
+from incident_commander.core.texts.titles import diagnosis_title
+from incident_commander.core.texts.wording import share
+from incident_commander.diagnosis.changes.effects import flags_read
+from incident_commander.diagnosis.changes.review import Review
+from incident_commander.diagnosis.root_cause.confidence import CONFIRMED, LIKELY
+from incident_commander.diagnosis.root_cause.context import CauseContext
+from incident_commander.diagnosis.root_cause.evidence import Row
+from incident_commander.diagnosis.root_cause.pipeline import Analysis, analyse
+from incident_commander.diagnosis.root_cause.ranking import Adjustments
+from incident_commander.diagnosis.root_cause.report.next_step import step_for_observation
+from incident_commander.diagnosis.root_cause.report.remedies import remedy_for
+from incident_commander.diagnosis.weights import Weights
+
+from ..catalogue import load_catalogue
 from .case import Case
 from .earlier_cause import keeps_earlier_cause
 from .fix_chance import fix_chance

@@ -1,6 +1,6 @@
 """Keeps a reported cause steady while an incident goes on. The passing of time alone must not withdraw it."""
 
-from ..domain.findings import Diagnosis, Hypothesis
+from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 
 _MIN_NEW_EVIDENCE_WEIGHT = 2.0
 """The weight at which new evidence may replace a cause. Such evidence makes a rival about seven times as likely."""

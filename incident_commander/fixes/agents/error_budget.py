@@ -6,10 +6,10 @@ the budget could not be checked afterwards.
 
 from datetime import datetime, timedelta
 
-from ..analysis.anomalies.deviations import clean
-from ..analysis.forecast.burn_rate import Objective, burn_rate
-from ..analysis.meaning.metric_kinds import meaning_of
-from ..domain.telemetry import MetricSeries, from_epoch
+from incident_commander.core.telemetry import MetricSeries, from_epoch
+from incident_commander.diagnosis.anomalies.deviations import clean
+from incident_commander.diagnosis.forecast.burn_rate import Objective, burn_rate
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
 
 ASSUMED_SLO = Objective()
 """The default SLO of 99.9% over 30 days, taken from the example in the SRE Workbook."""

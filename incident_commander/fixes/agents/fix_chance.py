@@ -1,8 +1,9 @@
 """Estimates the probability that a plan fixes a cause. The values are judgements, and only their order is firm."""
 
-from ..actions.catalogue import load_catalogue
-from ..domain.findings import Hypothesis
-from ..domain.plan import Action, Plan
+from incident_commander.core.diagnosis.findings import Hypothesis
+from incident_commander.core.fixes.plan import Action, Plan
+
+from ..catalogue import load_catalogue
 from .cures import cures
 
 _REMOVES_CAUSE = 0.95

@@ -1,14 +1,14 @@
 """Provides the leads (suspected faults) that the voting agents share."""
 
-from ..analysis.anomalies.deviations import Deviation, deviations_seen
-from ..analysis.clues import Clue, Lead
-from ..analysis.root_cause.leads import Leads, leads_in
-from ..analysis.root_cause.reading import reading_of
-from ..analysis.root_cause.resources import jumped, traffic_factor
-from ..analysis.words import sentence
-from ..domain.base import ServiceName
-from ..domain.findings import FaultKind
-from ..domain.telemetry import Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.telemetry import Observations
+from incident_commander.diagnosis.anomalies.deviations import Deviation, deviations_seen
+from incident_commander.diagnosis.clues import Clue, Lead
+from incident_commander.diagnosis.root_cause.incident_reading import reading_of
+from incident_commander.diagnosis.root_cause.leads import Leads, leads_in
+from incident_commander.diagnosis.root_cause.resources import jumped, traffic_factor
+from incident_commander.diagnosis.words import sentence
 
 PROCESS_FAULTS: frozenset[FaultKind] = frozenset(
     ("queue_backlog", "slow_instance", "resource_leak", "memory_leak", "connection_pool_exhaustion")

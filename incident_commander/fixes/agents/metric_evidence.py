@@ -1,9 +1,9 @@
 """Turns an abnormal metric into evidence that a vote can cite."""
 
-from ..analysis.anomalies.deviations import Deviation
-from ..analysis.words import sentence
-from ..domain.findings import Evidence
-from ..domain.telemetry import Observations, from_epoch
+from incident_commander.core.diagnosis.findings import Evidence
+from incident_commander.core.telemetry import Observations, from_epoch
+from incident_commander.diagnosis.anomalies.deviations import Deviation
+from incident_commander.diagnosis.words import sentence
 
 METRIC_WEIGHT = 2.0
 """The usual evidence weight of a metric that is clearly abnormal. One metric is suggestive, but not conclusive."""

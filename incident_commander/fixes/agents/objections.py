@@ -5,13 +5,14 @@ The agents see neither the walk from the alerts nor the ranking of causes.
 
 from collections.abc import Callable, Iterable
 
-from ..actions.catalogue import load_catalogue
-from ..analysis.meaning.observation_kinds import BLOCKED
-from ..analysis.observations import Observation, observation_kind
-from ..analysis.root_cause.reading import IncidentReading, reading_of
-from ..domain.base import ServiceName, Value
-from ..domain.plan import Action, ActionName
-from ..domain.telemetry import Observations
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.core.telemetry import Observations
+from incident_commander.diagnosis.meaning.observation_kinds import BLOCKED
+from incident_commander.diagnosis.observations import Observation, observation_kind
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, reading_of
+
+from ..catalogue import load_catalogue
 from .preference import Rating
 
 _MIN_CLEAR_STRENGTH = 0.7

@@ -8,14 +8,15 @@ from datetime import datetime
 
 from pydantic import Field
 
-from ..analysis.call_graph import call_graph
-from ..domain.base import ServiceName, Value
-from ..domain.findings import Cure, Defect, Evidence
-from ..domain.plan import Plan
-from ..domain.telemetry import Observations, Signal
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.findings import Cure, Defect, Evidence
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.telemetry import Observations, Signal
+from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.platforms.hosts.actions.opinions import HostFix, HostQuestion, host_fixes
+
 from .case import Case
 from .cures import DOUBTFUL, SHOWN, cure_for, cures, defects_seen
-from .hosts.opinions import HostFix, HostQuestion, host_fixes
 from .preference import EVEN_ODDS, Rating
 from .workloads import Running, running
 

@@ -5,10 +5,11 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
-from ..domain.ballot import VOTERS, Judgement, Voter
-from ..domain.findings import Evidence
-from ..domain.memory import NOTHING_RECALLED
-from ..domain.plan import Plan
+from incident_commander.core.diagnosis.findings import Evidence
+from incident_commander.core.diagnosis.memory import NOTHING_RECALLED
+from incident_commander.core.fixes.ballot import VOTERS, Judgement, Voter
+from incident_commander.core.fixes.plan import Plan
+
 from . import communication, detection, diagnosis, prediction, resolution, risk_opinions
 from .case import Case
 from .sharing import MethodJudgement, reconsider

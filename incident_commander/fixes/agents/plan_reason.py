@@ -1,12 +1,13 @@
 """Explains a plan to people. The plan's `rationale` field is signed, so its wording cannot be changed for display."""
 
-from ..actions.catalogue import load_catalogue
-from ..domain.findings import Diagnosis, Hypothesis
-from ..domain.plan import Action, Plan
-from ..domain.texts import wording as text
-from ..domain.texts.fault_texts import cause_phrase, hypothesis_phrase
-from ..domain.texts.host_texts import restored_file_text
-from ..domain.texts.titles import diagnosis_title
+from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
+from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.fault_texts import cause_phrase, hypothesis_phrase
+from incident_commander.core.texts.host_texts import restored_file_text
+from incident_commander.core.texts.titles import diagnosis_title
+
+from ..catalogue import load_catalogue
 
 
 def plan_reason(plan: Plan, diagnosis: Diagnosis | None) -> str:

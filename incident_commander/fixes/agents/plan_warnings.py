@@ -2,18 +2,19 @@
 
 from collections.abc import Iterable, Iterator
 
-from ..analysis.changes.managers import drift_warning, manager_of_resource, manager_of_workload
-from ..analysis.changes.overwriting import later_releases, overwritten_release, overwritten_setting
-from ..domain.account import Resource
-from ..domain.cluster.revisions import ends_of
-from ..domain.findings import Defect
-from ..domain.plan import Action, ActionName, Plan
-from ..domain.restore_diffs import CUT_NOTE
-from ..domain.telemetry import Change, Observations
-from ..domain.texts.messages import some_of
-from ..domain.texts.secret_patterns import HIDDEN
-from ..domain.texts.unseen_changes import warn_of_unseen
-from ..domain.texts.wording import one_line
+from incident_commander.core.aws.account import Resource
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.fixes.plan import Action, ActionName, Plan
+from incident_commander.core.fixes.restore_diffs import CUT_NOTE
+from incident_commander.core.kubernetes.revisions import ends_of
+from incident_commander.core.privacy.secret_patterns import HIDDEN
+from incident_commander.core.telemetry import Change, Observations
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.unseen_changes import warn_of_unseen
+from incident_commander.core.texts.wording import one_line
+from incident_commander.diagnosis.changes.managers import drift_warning, manager_of_resource, manager_of_workload
+from incident_commander.diagnosis.changes.overwriting import later_releases, overwritten_release, overwritten_setting
+
 from .cures import resource_of
 from .workloads import running
 

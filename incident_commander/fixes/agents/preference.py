@@ -3,10 +3,10 @@
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
-from ..domain.ballot import Judgement
-from ..domain.base import Digest
-from ..domain.findings import Evidence
-from ..domain.plan import Action, Plan
+from incident_commander.core.base import Digest
+from incident_commander.core.diagnosis.findings import Evidence
+from incident_commander.core.fixes.ballot import Judgement
+from incident_commander.core.fixes.plan import Action, Plan
 
 INDISTINGUISHABLE = 0.08
 """Scores within this distance of the best score are tied. The tied plan that was proposed first wins.

@@ -5,19 +5,20 @@ An agent does not trust the scan's result. It works from the resource or defect 
 
 from collections.abc import Callable
 
-from ..actions.catalogue import load_catalogue
-from ..analysis.call_graph import call_graph
-from ..analysis.risks import assess, risk_of_defect
-from ..domain.ballot import Judgement, Voter
-from ..domain.findings import Defect, Evidence
-from ..domain.plan import Action, Plan
-from ..domain.risk import Risk
-from ..domain.telemetry import Signal
+from incident_commander.core.diagnosis.findings import Defect, Evidence
+from incident_commander.core.diagnosis.risk import Risk
+from incident_commander.core.fixes.ballot import Judgement, Voter
+from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.telemetry import Signal
+from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.risks import assess, risk_of_defect
+
+from ..catalogue import load_catalogue
+from ..verification import value_now
 from .case import Case
 from .cures import DOUBTFUL, PLAUSIBLE, SHOWN, defects_seen, identity, why_useless
 from .opinions import rating_evidence
 from .preference import Rating, choose
-from .verification import value_now
 from .workloads import running
 
 _MIN_OUTAGE_PROBABILITY = 0.5

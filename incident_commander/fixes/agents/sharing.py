@@ -8,11 +8,12 @@ import re
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
-from ..domain.ballot import VOTERS, Judgement, Voter
-from ..domain.base import ServiceName
-from ..domain.findings import Evidence
-from ..domain.plan import Plan
-from ..domain.telemetry import Signal
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Evidence
+from incident_commander.core.fixes.ballot import VOTERS, Judgement, Voter
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.telemetry import Signal
+
 from .preference import prefer
 
 OTHER_METHOD_WEIGHT = 0.5

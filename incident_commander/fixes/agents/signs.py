@@ -4,20 +4,27 @@ import math
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from ..analysis.anomalies.deviations import Deviation, deviations_seen
-from ..analysis.call_graph import call_graph, mentioned
-from ..analysis.changes.review import Review, review_by_words
-from ..analysis.clues import Lead, Transient
-from ..analysis.logs.patterns import Pattern
-from ..analysis.meaning.metric_kinds import NO_TROUBLE, meaning_of
-from ..analysis.root_cause.lead_rules.load_surges import are_repeated
-from ..analysis.root_cause.lead_rules.releases import blamed_release
-from ..analysis.root_cause.lead_rules.volumes import Filler, what_fills
-from ..analysis.root_cause.reading import bad_patterns
-from ..analysis.root_cause.resources import FAULT_OF_RESOURCE, is_symptom, onset_of, own_strength, traffic_factor
-from ..domain.base import ServiceName
-from ..domain.findings import FaultKind
-from ..domain.telemetry import Change, Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.telemetry import Change, Observations
+from incident_commander.diagnosis.anomalies.deviations import Deviation, deviations_seen
+from incident_commander.diagnosis.call_graph import call_graph, mentioned
+from incident_commander.diagnosis.changes.review import Review, review_by_words
+from incident_commander.diagnosis.clues import Lead, Transient
+from incident_commander.diagnosis.logs.patterns import Pattern
+from incident_commander.diagnosis.meaning.metric_kinds import NO_TROUBLE, meaning_of
+from incident_commander.diagnosis.root_cause.incident_reading import bad_patterns
+from incident_commander.diagnosis.root_cause.lead_rules.load_surges import are_repeated
+from incident_commander.diagnosis.root_cause.lead_rules.releases import blamed_release
+from incident_commander.diagnosis.root_cause.lead_rules.volumes import Filler, what_fills
+from incident_commander.diagnosis.root_cause.resources import (
+    FAULT_OF_RESOURCE,
+    is_symptom,
+    onset_of,
+    own_strength,
+    traffic_factor,
+)
+
 from .leads import leads_to_act_on, stopped_since
 
 SIMULTANEOUS_SECONDS = 120.0

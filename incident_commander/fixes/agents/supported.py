@@ -5,11 +5,12 @@ from pathlib import Path
 
 from pydantic import RootModel
 
-from ..domain.files.toml import load_toml
-from ..domain.findings import FaultKind
-from ..domain.plan import Action, ActionName, Plan
-from ..domain.ports import Environment
-from ..domain.telemetry import Observations
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.fixes.plan import Action, ActionName, Plan
+from incident_commander.core.ports import Environment
+from incident_commander.core.telemetry import Observations
+
 from .resolution import doable
 from .workloads import running
 

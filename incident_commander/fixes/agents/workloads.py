@@ -4,9 +4,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from ..domain.base import ServiceName
-from ..domain.cluster import ClusterState, Pod, StoredRevision, Workload
-from ..domain.cluster.revisions import Revision, history, reference_to, same_release
+from incident_commander.core.base import ServiceName
+from incident_commander.core.kubernetes import ClusterState, Pod, StoredRevision, Workload
+from incident_commander.core.kubernetes.revisions import Revision, history, reference_to, same_release
 
 
 @dataclass(frozen=True, slots=True)

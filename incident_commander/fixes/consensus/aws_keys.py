@@ -10,8 +10,9 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from cryptography.hazmat.primitives.serialization import load_der_public_key
 
-from ..aws import Aws, AwsError, NotFound, Pascal, Rejected
-from ..domain.ballot import Ballot, SignedBallot, Voter
+from incident_commander.core.aws.sdk import Aws, AwsError, NotFound, Pascal, Rejected
+from incident_commander.core.fixes.ballot import Ballot, SignedBallot, Voter
+
 from .ballots import encode_public_key, signature_is_valid, signed_ballot, to_be_signed
 from .known_keys import UnusableKey
 from .voter_key import VoterKey, from_pem, new_pem

@@ -6,7 +6,7 @@ from typing import Protocol
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey, Ed25519PublicKey
 
-from ..domain.ballot import Ballot, SignedBallot, Voter
+from incident_commander.core.fixes.ballot import Ballot, SignedBallot, Voter
 
 MAX_BALLOT_BYTES = 4096
 """The maximum size of a ballot's canonical JSON. AWS KMS cannot sign a longer message.

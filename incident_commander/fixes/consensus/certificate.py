@@ -2,8 +2,9 @@
 
 from collections.abc import Mapping
 
-from ..domain.ballot import Certificate, QuorumRule, Voter
-from ..domain.base import Digest, IncidentId
+from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.fixes.ballot import Certificate, QuorumRule, Voter
+
 from .poll import Poll, Submission
 from .rule import rule as installed_rule
 from .tally import effective_choices, tally

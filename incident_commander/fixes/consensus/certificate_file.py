@@ -5,9 +5,9 @@ from typing import Literal
 
 from pydantic import ValidationError
 
-from ..domain.ballot import Certificate
-from ..domain.base import Value
-from ..domain.plan import Plan
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.ballot import Certificate
+from incident_commander.core.fixes.plan import Plan
 
 MAX_FILE_BYTES = 2**20
 

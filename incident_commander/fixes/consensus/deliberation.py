@@ -4,9 +4,10 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Literal
 
-from ..domain.ballot import Round, Tally
-from ..domain.base import IncidentId
-from ..domain.plan import Plan
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.ballot import Round, Tally
+from incident_commander.core.fixes.plan import Plan
+
 from .poll import Poll
 
 ROUND_LASTS = timedelta(seconds=30)

@@ -2,9 +2,10 @@
 
 from collections.abc import Iterator, Mapping
 
-from ..domain.ballot import Certificate, QuorumRule, SignedBallot, Voter
-from ..domain.base import IncidentId, Value
-from ..domain.plan import Plan
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.fixes.ballot import Certificate, QuorumRule, SignedBallot, Voter
+from incident_commander.core.fixes.plan import Plan
+
 from .ballots import signature_is_valid
 from .certificate import InvalidCertificate, verify_certificate
 from .rule import rule as installed_rule

@@ -15,10 +15,11 @@ from typing import get_args
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from ..domain.ballot import VOTERS, Judgement, SignedBallot, Voter
-from ..domain.base import Digest, IncidentId
-from ..domain.fault import VoterFault
-from ..domain.plan import Plan
+from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.fixes.ballot import VOTERS, Judgement, SignedBallot, Voter
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.voter_faults import VoterFault
+
 from .ballots import LocalSigner, Signer
 from .poll import Poll, Submission
 

@@ -9,7 +9,8 @@ from typing import Protocol, Self
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from ..domain.ballot import VOTERS, Voter
+from incident_commander.core.fixes.ballot import VOTERS, Voter
+
 from .ballots import Signer
 from .files import written_once
 from .known_keys import UnusableKey, remember

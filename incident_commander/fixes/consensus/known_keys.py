@@ -6,7 +6,8 @@ from pathlib import Path
 
 from pydantic import TypeAdapter, ValidationError
 
-from ..domain.ballot import VOTERS, Voter
+from incident_commander.core.fixes.ballot import VOTERS, Voter
+
 from .ballots import canonical_base64
 from .files import written_once
 

@@ -3,8 +3,8 @@
 from dataclasses import dataclass
 from datetime import datetime
 
-from ..domain.ballot import Ballot, Judgement, SignedBallot, Voter
-from ..domain.base import Digest, IncidentId
+from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.fixes.ballot import Ballot, Judgement, SignedBallot, Voter
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,9 +5,9 @@ from datetime import datetime
 from pathlib import Path
 from typing import Literal
 
-from ..domain.ballot import Quarantined, RejectionReason, Released, Tally, Voter
-from ..domain.base import IncidentId, Value
-from ..domain.files.toml import load_toml
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.fixes.ballot import Quarantined, RejectionReason, Released, Tally, Voter
 
 QUARANTINE_FILE = Path(__file__).with_name("quarantine.toml")
 

@@ -7,9 +7,9 @@ from typing import Self
 
 from pydantic import Field, model_validator
 
-from ..domain.ballot import QuorumRule, Voter
-from ..domain.base import Value
-from ..domain.files.toml import load_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.fixes.ballot import QuorumRule, Voter
 
 QUORUM_FILE = Path(__file__).with_name("quorum.toml")
 

@@ -5,9 +5,18 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import datetime
 from fractions import Fraction
 
-from ..domain.ballot import Certificate, QuorumRule, Rejection, RejectionReason, SignedBallot, Tally, Voter
-from ..domain.base import Digest
-from ..domain.texts.wording import date_time
+from incident_commander.core.base import Digest
+from incident_commander.core.fixes.ballot import (
+    Certificate,
+    QuorumRule,
+    Rejection,
+    RejectionReason,
+    SignedBallot,
+    Tally,
+    Voter,
+)
+from incident_commander.core.texts.wording import date_time
+
 from .ballots import signature_is_valid
 from .poll import Poll, Submission
 from .rule import share

@@ -6,7 +6,8 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from ..domain.ballot import Voter
+from incident_commander.core.fixes.ballot import Voter
+
 from .ballots import LocalSigner, Signer, encode_public_key
 from .known_keys import UnusableKey
 

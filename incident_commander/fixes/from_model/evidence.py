@@ -1,11 +1,12 @@
 """Decides whether a fact justifies a plan, by showing the fault that the plan is meant to end in its target."""
 
-from ...actions.catalogue import ActionSpec
-from ...analysis.first_symptoms import is_clearly_after
-from ...analysis.root_cause.reading import MAX_ALERT_DELAY_SECONDS
-from ...domain.findings import Defect, FaultKind
-from ...domain.telemetry import Change
-from ..cures import cures
+from incident_commander.core.diagnosis.findings import Defect, FaultKind
+from incident_commander.core.telemetry import Change
+from incident_commander.diagnosis.first_symptoms import is_clearly_after
+from incident_commander.diagnosis.root_cause.incident_reading import MAX_ALERT_DELAY_SECONDS
+
+from ..agents.cures import cures
+from ..catalogue import ActionSpec
 from .facts import Fact, Facts
 from .plans import Candidate
 

@@ -4,22 +4,29 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 
-from ...analysis.anomalies.deviations import Deviation
-from ...analysis.clues import Lead
-from ...analysis.defects.detected import DetectedDefect
-from ...analysis.meaning.observation_kinds import EXHAUSTED, STOPPED, faults_shown_by, observation_kind
-from ...analysis.observations.observation import MIN_SIGNIFICANT_STRENGTH, Observation
-from ...analysis.root_cause.lead_rules.instances import odd_instance
-from ...analysis.root_cause.lead_rules.stopped_services import stopped_service
-from ...analysis.root_cause.reading import IncidentReading, reading_of
-from ...analysis.root_cause.resources import SURGE, growth_factor, is_symptom, nearly_used_up, own_strength
-from ...analysis.words import amount, sentence
-from ...domain.base import ServiceName
-from ...domain.findings import Defect, FaultKind
-from ...domain.possible_fixes import MeasuredFact
-from ...domain.telemetry import Change, Observations
-from ...domain.texts.wording import full_stop, metric_of
-from ..hosts.fixes import all_units, failed_units, host_defects
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Defect, FaultKind
+from incident_commander.core.fixes.possible_fixes import MeasuredFact
+from incident_commander.core.telemetry import Change, Observations
+from incident_commander.core.texts.wording import full_stop, metric_of
+from incident_commander.diagnosis.anomalies.deviations import Deviation
+from incident_commander.diagnosis.clues import Lead
+from incident_commander.diagnosis.defects.detected import DetectedDefect
+from incident_commander.diagnosis.meaning.observation_kinds import EXHAUSTED, STOPPED, faults_shown_by, observation_kind
+from incident_commander.diagnosis.observations.observation import MIN_SIGNIFICANT_STRENGTH, Observation
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, reading_of
+from incident_commander.diagnosis.root_cause.lead_rules.instances import odd_instance
+from incident_commander.diagnosis.root_cause.lead_rules.stopped_services import stopped_service
+from incident_commander.diagnosis.root_cause.resources import (
+    SURGE,
+    growth_factor,
+    is_symptom,
+    nearly_used_up,
+    own_strength,
+)
+from incident_commander.diagnosis.words import amount, sentence
+from incident_commander.platforms.hosts.actions.fixes import all_units, failed_units, host_defects
+
 from .first_hand import first_hand
 
 MAX_FACTS_PER_SIGN = 2

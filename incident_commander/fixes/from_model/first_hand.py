@@ -3,14 +3,15 @@
 import re
 from dataclasses import replace
 
-from ...analysis.changes.releases.cohorts import unreported_releases
-from ...analysis.meaning.errors import parse_error
-from ...analysis.meaning.lexicon import words_in
-from ...analysis.meaning.observation_kinds import observation_kind
-from ...analysis.observations.series.rules import MIN_NAMED_ERROR_WEIGHT
-from ...domain.account import AccountState
-from ...domain.cluster import ClusterState, Event
-from ...domain.telemetry import Change, MetricSeries, Observations
+from incident_commander.core.aws.account import AccountState
+from incident_commander.core.kubernetes import ClusterState, Event
+from incident_commander.core.telemetry import Change, MetricSeries, Observations
+from incident_commander.diagnosis.changes.releases.cohorts import unreported_releases
+from incident_commander.diagnosis.meaning.errors import parse_error
+from incident_commander.diagnosis.meaning.lexicon import words_in
+from incident_commander.diagnosis.meaning.observation_kinds import observation_kind
+from incident_commander.diagnosis.observations.series.rules import MIN_NAMED_ERROR_WEIGHT
+
 from .looked_up import with_looked_up_metrics
 
 _FROM_LOGS = re.compile(

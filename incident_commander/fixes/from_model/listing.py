@@ -2,18 +2,19 @@
 
 from collections.abc import Iterator, Mapping
 
-from ...actions.catalogue import ActionSpec, Catalogue
-from ...domain.base import ServiceName
-from ...domain.findings import Diagnosis, FaultKind
-from ...domain.model_investigation import SuggestedCause
-from ...domain.possible_fixes import PossibleFix, PossibleFixes
-from ...domain.telemetry import Observations
-from ...domain.texts.fault_texts import cause_phrase
-from ...domain.texts.wording import action_text, full_stop, listed, paragraph, words
-from ..case import Case
-from ..diagnosis import alerting_since
-from ..resolution.planning import PlanningContext
-from ..supported import is_supported
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind
+from incident_commander.core.fixes.possible_fixes import PossibleFix, PossibleFixes
+from incident_commander.core.llm.investigation import SuggestedCause
+from incident_commander.core.telemetry import Observations
+from incident_commander.core.texts.fault_texts import cause_phrase
+from incident_commander.core.texts.wording import action_text, full_stop, listed, paragraph, words
+
+from ..agents.case import Case
+from ..agents.diagnosis import alerting_since
+from ..agents.resolution.planning import PlanningContext
+from ..agents.supported import is_supported
+from ..catalogue import ActionSpec, Catalogue
 from .evidence import justifies
 from .facts import Facts
 from .plans import Candidate, candidates_for

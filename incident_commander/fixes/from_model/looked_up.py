@@ -5,10 +5,10 @@ from dataclasses import replace
 
 import numpy as np
 
-from ...analysis.meaning.lexicon import words_in
-from ...domain.aws_lookups.results import CloudWatchMetric
-from ...domain.base import ServiceName
-from ...domain.telemetry import MetricSeries, Observations
+from incident_commander.core.aws.lookups.results import CloudWatchMetric
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import MetricSeries, Observations
+from incident_commander.diagnosis.meaning.lexicon import words_in
 
 _PERCENT_WORDS = ("utilization", "percent", "percentage")
 """The last words of a metric that is a percentage. CloudWatch does not return the unit with the values."""

@@ -3,20 +3,21 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from ...actions.catalogue import OutOfBounds
-from ...analysis.root_cause.reading import reading_of
-from ...domain.base import ServiceName
-from ...domain.findings import Defect, FaultKind, Hypothesis
-from ...domain.plan import Action, ActionName, Plan, is_same_fix
-from ...domain.telemetry import Change
-from ..hosts.fixes import edits_before_problem, host_defects, suspect_configuration
-from ..hosts.plans import HostPlanner
-from ..plan_warnings import with_warnings
-from ..resolution.action_plans import later_aws_release
-from ..resolution.defect_plans import plans_for_defect
-from ..resolution.planning import PlanningContext
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Defect, FaultKind, Hypothesis
+from incident_commander.core.fixes.plan import Action, ActionName, Plan, is_same_fix
+from incident_commander.core.telemetry import Change
+from incident_commander.diagnosis.root_cause.incident_reading import reading_of
+from incident_commander.platforms.hosts.actions.fixes import edits_before_problem, host_defects, suspect_configuration
+from incident_commander.platforms.hosts.actions.plans import HostPlanner
+
+from ..agents.plan_warnings import with_warnings
+from ..agents.resolution.action_plans import later_aws_release
+from ..agents.resolution.defect_plans import plans_for_defect
+from ..agents.resolution.planning import PlanningContext
+from ..agents.workloads import running
+from ..catalogue import OutOfBounds
 from ..verification import checks_for_order
-from ..workloads import running
 
 MAX_ROLLBACKS = 3
 """How many of a component's newest releases can be rolled back. Going back further would undo too much else."""

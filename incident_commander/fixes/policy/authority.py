@@ -3,15 +3,16 @@
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 
-from ..domain.incident import Incident
-from ..domain.model_opinion import ModelOpinion
-from ..domain.plan import TRUST_LEVELS, Action, ApprovalAnswer, Authorisation, Plan, TrustLevel
-from ..domain.plan import TRUST_RULE as TRUST_RULE
-from ..domain.policy import PastAction
-from ..domain.telemetry import ServiceKind
-from ..domain.texts.model_texts import disagreement_text
-from ..domain.texts.wording import as_sentence, counted, date_time, duration
-from .catalogue import ActionSpec, Catalogue
+from incident_commander.core.fixes.plan import TRUST_LEVELS, Action, ApprovalAnswer, Authorisation, Plan, TrustLevel
+from incident_commander.core.fixes.plan import TRUST_RULE as TRUST_RULE
+from incident_commander.core.fixes.policy import PastAction
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.opinion import ModelOpinion
+from incident_commander.core.telemetry import ServiceKind
+from incident_commander.core.texts.model_texts import disagreement_text
+from incident_commander.core.texts.wording import as_sentence, counted, date_time, duration
+
+from ..catalogue import ActionSpec, Catalogue
 from .policy import strictest_of
 from .rules import HOUR, free_at, within
 from .trust import DEFAULT_LEVEL, TrustState, decision_at, highest_level

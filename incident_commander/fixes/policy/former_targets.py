@@ -2,11 +2,11 @@
 
 from collections.abc import Iterable
 
-from ..domain.base import ServiceName
-from ..domain.incident import Incident
-from ..domain.plan import Action, Plan
-from ..domain.ports import Environment
-from ..domain.telemetry import Topology
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import Environment
+from incident_commander.core.telemetry import Topology
 
 
 def plan_as_listed(plan: Plan, incident: Incident, topology: Topology, environment: Environment) -> Plan:

@@ -23,13 +23,15 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import Literal, Protocol
 
-from ..domain.ballot import Certificate
-from ..domain.incident import Incident
-from ..domain.manual import Order
-from ..domain.plan import Action, ApprovalAnswer, Authorisation, Plan, Receipt
-from ..domain.policy import Circumstances, PastAction
-from ..domain.ports import ActionFailed, Clock, Executor, Policy, SourceUnavailable, TopologyPort
-from ..domain.telemetry import ServiceKind, Topology
+from incident_commander.core.fixes.ballot import Certificate
+from incident_commander.core.fixes.manual import Order
+from incident_commander.core.fixes.plan import Action, ApprovalAnswer, Authorisation, Plan, Receipt
+from incident_commander.core.fixes.policy import Circumstances, PastAction
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import ActionFailed, Clock, Executor, Policy, SourceUnavailable, TopologyPort
+from incident_commander.core.telemetry import ServiceKind, Topology
+
+from ..catalogue import Catalogue, OutOfBounds
 from .authority import (
     RATES_RULE,
     authorised,
@@ -42,7 +44,6 @@ from .authority import (
     with_trial_mode,
     within_rates,
 )
-from .catalogue import Catalogue, OutOfBounds
 from .kill_switch import stopped_by
 from .register import Entry, Register
 

@@ -3,12 +3,13 @@
 from collections.abc import Callable
 from datetime import datetime
 
-from ..domain.incident import Incident
-from ..domain.plan import Action, Authorisation, Plan
-from ..domain.policy import Circumstances, Notice
-from ..domain.ports import ActionFailed, Policy
+from incident_commander.core.fixes.plan import Action, Authorisation, Plan
+from incident_commander.core.fixes.policy import Circumstances, Notice
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import ActionFailed, Policy
+
+from ..catalogue import Catalogue, OutOfBounds
 from .authority import IRREVERSIBLE
-from .catalogue import Catalogue, OutOfBounds
 
 
 class PersonForIrreversible:

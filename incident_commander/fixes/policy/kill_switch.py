@@ -8,9 +8,9 @@ from datetime import datetime
 
 from pydantic import ValidationError
 
-from ..domain.event import INSTALLATION, NewEvent
-from ..domain.operator import KillSwitch
-from ..store import Unit
+from incident_commander.core.event import INSTALLATION, NewEvent
+from incident_commander.core.fixes.operator import KillSwitch
+from incident_commander.core.store import Unit
 
 _NAME = "kill-switch"
 

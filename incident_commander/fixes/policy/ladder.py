@@ -7,14 +7,15 @@ from uuid import uuid4
 
 from pydantic import ValidationError
 
-from ..domain.base import Digest
-from ..domain.event import INSTALLATION, NewEvent
-from ..domain.incident import Incident
-from ..domain.operator import WORLDS, Cause, TrustChange, TrustRow
-from ..domain.plan import TRUST_LEVELS, ActionName, TrustLevel
-from ..domain.traits import World
-from ..store import Unit
-from .catalogue import Catalogue
+from incident_commander.core.base import Digest
+from incident_commander.core.event import INSTALLATION, NewEvent
+from incident_commander.core.fixes.operator import WORLDS, Cause, TrustChange, TrustRow
+from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName, TrustLevel
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Unit
+from incident_commander.core.traits import World
+
+from ..catalogue import Catalogue
 from .trust import COUNTS_AT, DEFAULT_LEVEL, Agreement, BeyondTrust, TrustRules, TrustState, highest_level, why_capped
 
 SHOWN_CHANGES = 1000

@@ -6,12 +6,13 @@ from typing import Self
 
 from pydantic import Field, model_validator
 
-from ..domain.base import Value
-from ..domain.incident import Incident
-from ..domain.plan import Action, Authorisation, Plan
-from ..domain.policy import Circumstances, Notice
-from ..domain.telemetry import Topology
-from ..domain.texts.wording import date_time
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.plan import Action, Authorisation, Plan
+from incident_commander.core.fixes.policy import Circumstances, Notice
+from incident_commander.core.incident import Incident
+from incident_commander.core.telemetry import Topology
+from incident_commander.core.texts.wording import date_time
+
 from .rules import DECISIONS, Decision, Freeze, Limits, Maintenance, Rule, related_names
 
 _NOTHING = Authorisation(decision="allow", rule="do-nothing", reason="Taking no action needs no permission.")

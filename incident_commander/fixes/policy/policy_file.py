@@ -2,7 +2,8 @@
 
 from pathlib import Path
 
-from ..domain.files.toml import TomlFile
+from incident_commander.core.files.toml import TomlFile
+
 from .policy import FilePolicy
 
 

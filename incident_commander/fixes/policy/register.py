@@ -8,18 +8,19 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from datetime import datetime
 from typing import Protocol
 
-from ..domain.ballot import FIRST_ROUND, Certificate, Round
-from ..domain.base import Digest, IncidentId
-from ..domain.incident import Incident
-from ..domain.manual import Order
-from ..domain.model_opinion import ModelOpinion
-from ..domain.operator import KillSwitch
-from ..domain.plan import ActionName
-from ..domain.policy import PastAction
-from ..domain.traits import World
-from ..store import Database, Unit
-from ..store.model_opinions import model_opinions
-from ..store.trial_mode import active_trial_mode
+from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.fixes.ballot import FIRST_ROUND, Certificate, Round
+from incident_commander.core.fixes.manual import Order
+from incident_commander.core.fixes.operator import KillSwitch
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.fixes.policy import PastAction
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.opinion import ModelOpinion
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.repositories.model_opinions import model_opinions
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+from incident_commander.core.traits import World
+
 from .kill_switch import kill_switch
 from .ladder import Ladder
 from .trust import TrustState

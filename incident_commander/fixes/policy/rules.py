@@ -8,13 +8,13 @@ from typing import Literal, Self
 
 from pydantic import Field, model_validator
 
-from ..domain.base import ServiceName, UtcDatetime, Value
-from ..domain.hours import HoursList
-from ..domain.incident import Incident
-from ..domain.plan import Action, ActionName
-from ..domain.policy import Circumstances, Notice, PastAction
-from ..domain.telemetry import ServiceKind, Topology
-from ..domain.texts.wording import counted, date_time
+from incident_commander.core.base import ServiceName, UtcDatetime, Value
+from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.core.fixes.policy import Circumstances, Notice, PastAction
+from incident_commander.core.incident import Incident
+from incident_commander.core.telemetry import ServiceKind, Topology
+from incident_commander.core.texts.wording import counted, date_time
+from incident_commander.core.utilities.hours import HoursList
 
 Decision = Literal["allow", "needs_approval", "deny"]
 

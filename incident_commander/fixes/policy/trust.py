@@ -10,10 +10,11 @@ from typing import Literal, Self, get_args
 
 from pydantic import Field, field_validator, model_validator
 
-from ..domain.base import Value
-from ..domain.files.toml import load_toml
-from ..domain.plan import TRUST_LEVELS, ActionName, TrustLevel
-from .catalogue import Catalogue
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName, TrustLevel
+
+from ..catalogue import Catalogue
 from .rules import Decision
 
 TRUST_FILE = Path(__file__).with_name("trust.toml")

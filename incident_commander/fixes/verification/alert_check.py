@@ -2,11 +2,12 @@
 
 import numpy as np
 
-from ...actions.catalogue import ActionSpec
-from ...analysis.call_graph import call_graph
-from ...domain.base import ServiceName
-from ...domain.plan import Check
-from ...domain.telemetry import AlertSignal, MetricSeries, Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.plan import Check
+from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations
+from incident_commander.diagnosis.call_graph import call_graph
+
+from ..catalogue import ActionSpec
 from .timing import HOLD_SECONDS, RECOVERY_SECONDS
 
 MAX_LOOKBACK_SECONDS = 900.0

@@ -4,14 +4,15 @@ from collections.abc import Sequence
 from functools import partial
 from itertools import islice
 
-from ...actions.catalogue import ActionSpec
-from ...analysis.anomalies.deviations import Deviation, deviations_seen
-from ...domain.base import ServiceName
-from ...domain.findings import Defect
-from ...domain.plan import Action, Check
-from ...domain.telemetry import Observations
-from ..cures import cure_for
-from ..workloads import running
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.fixes.plan import Action, Check
+from incident_commander.core.telemetry import Observations
+from incident_commander.diagnosis.anomalies.deviations import Deviation, deviations_seen
+
+from ..agents.cures import cure_for
+from ..agents.workloads import running
+from ..catalogue import ActionSpec
 from .guards import MAX_GUARDS, guards_for_action, instance_guards, request_guards
 from .recovery_checks import any_symptom_check, recovery_checks
 from .samples import value_now

@@ -3,9 +3,10 @@
 from collections.abc import Sequence
 from datetime import datetime
 
-from ...domain.cluster import ClusterState
-from ...domain.plan import Check, CheckOutcome, Registered
-from ...domain.telemetry import MetricSeries
+from incident_commander.core.fixes.plan import Check, CheckOutcome, Registered
+from incident_commander.core.kubernetes import ClusterState
+from incident_commander.core.telemetry import MetricSeries
+
 from .guards import guard_threshold
 from .metric_watch import MetricWatch, satisfies
 from .samples import MIN_SAMPLES, samples_between, value_now

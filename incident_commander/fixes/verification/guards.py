@@ -4,11 +4,12 @@ import math
 from collections.abc import Iterable
 from typing import Literal
 
-from ...analysis.anomalies.deviations import clean
-from ...analysis.meaning.metric_kinds import meaning_of
-from ...domain.base import ServiceName
-from ...domain.plan import Check
-from ...domain.telemetry import MetricSeries, Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.plan import Check
+from incident_commander.core.telemetry import MetricSeries, Observations
+from incident_commander.diagnosis.anomalies.deviations import clean
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+
 from .samples import extended_for, samples_between, value_now
 from .timing import GUARD_SECONDS, HOLD_SECONDS
 

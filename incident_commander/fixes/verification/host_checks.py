@@ -5,11 +5,12 @@ from itertools import islice
 
 import numpy as np
 
-from ...actions.catalogue import ActionSpec
-from ...analysis.anomalies.deviations import deviations_seen
-from ...domain.base import ServiceName
-from ...domain.plan import Action, Check
-from ...domain.telemetry import MetricSeries, Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.plan import Action, Check
+from incident_commander.core.telemetry import MetricSeries, Observations
+from incident_commander.diagnosis.anomalies.deviations import deviations_seen
+
+from ..catalogue import ActionSpec
 from .alert_check import alert_check
 from .guards import MAX_GUARDS, error_guards
 from .recovery_checks import any_symptom_check, recovery_checks

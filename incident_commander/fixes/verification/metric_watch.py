@@ -3,10 +3,11 @@
 from collections.abc import Callable
 from datetime import datetime, timedelta
 
-from ...analysis.words import amount
-from ...domain.plan import Check, CheckOutcome, Registered
-from ...domain.telemetry import MetricSeries, from_epoch
-from ...domain.texts.wording import check_subject, duration
+from incident_commander.core.fixes.plan import Check, CheckOutcome, Registered
+from incident_commander.core.telemetry import MetricSeries, from_epoch
+from incident_commander.core.texts.wording import check_subject, duration
+from incident_commander.diagnosis.words import amount
+
 from .samples import extended_for, samples_between
 
 _MAX_GAP_SECONDS = 120.0

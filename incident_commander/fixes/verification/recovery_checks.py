@@ -2,15 +2,16 @@
 
 from collections.abc import Iterator, Sequence
 
-from ...actions.catalogue import ActionSpec
-from ...actions.catalogue import MetricKind as CatalogueKind
-from ...analysis.anomalies.deviations import Deviation
-from ...analysis.meaning.lexicon import MetricKind
-from ...analysis.root_cause.lead_rules.stopped_services import stop_of
-from ...domain.base import ServiceName
-from ...domain.plan import Check
-from ...domain.telemetry import Observations
-from ...domain.texts.wording import metric_unit
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.plan import Check
+from incident_commander.core.telemetry import Observations
+from incident_commander.core.texts.wording import metric_unit
+from incident_commander.diagnosis.anomalies.deviations import Deviation
+from incident_commander.diagnosis.meaning.lexicon import MetricKind
+from incident_commander.diagnosis.root_cause.lead_rules.stopped_services import stop_of
+
+from ..catalogue import ActionSpec
+from ..catalogue import MetricKind as CatalogueKind
 from .alert_check import alert_check
 from .samples import extended_for
 from .timing import HOLD_SECONDS, RECOVERY_SECONDS

@@ -5,8 +5,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from ...analysis.anomalies.deviations import clean
-from ...domain.telemetry import MetricSeries
+from incident_commander.core.telemetry import MetricSeries
+from incident_commander.diagnosis.anomalies.deviations import clean
 
 MIN_SAMPLES = 3
 """The minimum number of samples before a deadline. Deadlines are extended for metrics that are sampled rarely."""

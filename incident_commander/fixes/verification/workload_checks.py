@@ -8,14 +8,15 @@ import math
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 
-from ...actions.catalogue import ActionSpec
-from ...analysis.cluster import defects_in
-from ...domain.base import ServiceName
-from ...domain.cluster import ClusterState, Pod
-from ...domain.findings import Defect
-from ...domain.plan import Check, CheckOutcome, Registered, WatchedWorkload
-from ...domain.texts.wording import counted, duration
-from ..workloads import Running, last_change, running
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.fixes.plan import Check, CheckOutcome, Registered, WatchedWorkload
+from incident_commander.core.kubernetes import ClusterState, Pod
+from incident_commander.core.texts.wording import counted, duration
+from incident_commander.platforms.kubernetes.defects import defects_in
+
+from ..agents.workloads import Running, last_change, running
+from ..catalogue import ActionSpec
 from .timing import GUARD_SECONDS, HOLD_SECONDS, RECOVERY_SECONDS
 
 STEADY_SECONDS = 120.0

@@ -3,15 +3,16 @@
 from collections.abc import Sequence
 from datetime import datetime
 
-from ..actions.ladder import Ladder
-from ..domain.base import Digest, Value, utc_now
-from ..domain.event import INSTALLATION, NewEvent
-from ..domain.operator import TrustChange
-from ..domain.plan import ActionName
-from ..domain.telemetry import Window
-from ..domain.texts.wording import counted
-from ..domain.traits import World
-from ..store import Database, Unit
+from incident_commander.core.base import Digest, Value, utc_now
+from incident_commander.core.event import INSTALLATION, NewEvent
+from incident_commander.core.fixes.operator import TrustChange
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.telemetry import Window
+from incident_commander.core.texts.wording import counted
+from incident_commander.core.traits import World
+from incident_commander.fixes.policy.ladder import Ladder
+
 from .folder import Backtest
 from .report import Report, Row
 

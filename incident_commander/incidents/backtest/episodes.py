@@ -5,17 +5,17 @@ from itertools import pairwise
 
 from pydantic import Field
 
-from ..actions.authority import TRUST_RULE
-from ..domain.base import IncidentId, ServiceName, UtcDatetime, Value
-from ..domain.event import Event
-from ..domain.findings import FaultKind, Verdict
-from ..domain.plan import Action
-from ..domain.reason_codes import coded_reason
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from ..domain.texts.missing_data import missing_data
-from ..domain.texts.redaction import MaskedText
-from ..domain.texts.titles import diagnosis_title
+from incident_commander.core.base import IncidentId, ServiceName, UtcDatetime, Value
+from incident_commander.core.diagnosis.findings import FaultKind, Verdict
+from incident_commander.core.event import Event
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.privacy.redaction import MaskedText
+from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.titles import diagnosis_title
+from incident_commander.fixes.policy.authority import TRUST_RULE
 
 
 class Cause(Value):

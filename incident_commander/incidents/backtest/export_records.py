@@ -6,12 +6,12 @@ from datetime import datetime, timedelta
 
 from pydantic import JsonValue
 
-from ..domain.base import JsonObject
-from ..domain.spreadsheet import Column, Row
-from ..domain.spreadsheet.header import places_of
-from ..ingest import BadAlert
-from ..ingest.fields import as_text, read_starts_at
-from ..ingest.words.status import status_of
+from incident_commander.alerts import BadAlert
+from incident_commander.alerts.parsing.fields import as_text, read_starts_at
+from incident_commander.alerts.words.status import status_of
+from incident_commander.core.base import JsonObject
+from incident_commander.core.spreadsheet import Column, Row
+from incident_commander.core.spreadsheet.header import places_of
 
 _HEADINGS = {
     "created_at": "created_on created started_at starts_at start_time start triggered_at fired_at opened_at opened "

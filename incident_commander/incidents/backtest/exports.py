@@ -8,11 +8,12 @@ from pathlib import Path
 
 from pydantic import JsonValue
 
-from ..domain.alert import Alert
-from ..domain.files.text import decoded
-from ..domain.spreadsheet import BadSheet, read_sheet
-from ..ingest import BadAlert, parse_alertmanager
-from ..ingest.fields import read_object, read_starts_at
+from incident_commander.alerts import BadAlert, parse_alertmanager
+from incident_commander.alerts.parsing.fields import read_object, read_starts_at
+from incident_commander.core.alert import Alert
+from incident_commander.core.files.text import decoded
+from incident_commander.core.spreadsheet import BadSheet, read_sheet
+
 from .export_records import COLUMNS, as_alertmanager, fields_of_object, fields_of_row
 from .sheet import file_bytes
 

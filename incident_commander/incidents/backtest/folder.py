@@ -14,10 +14,11 @@ from typing import TextIO, TypeVar
 
 from pydantic import ValidationError
 
-from ..domain.base import UtcDatetime, Value, utc_now
-from ..domain.telemetry import Window
-from ..domain.traits import World
-from ..store import Database
+from incident_commander.core.base import UtcDatetime, Value, utc_now
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import Window
+from incident_commander.core.traits import World
+
 from .episodes import Episode
 from .history import History
 from .outcomes import EpisodeOutcome, Outcomes

@@ -8,17 +8,18 @@ from functools import partial
 from itertools import groupby, pairwise
 from typing import Protocol, runtime_checkable
 
-from ..domain.alert import Alert
-from ..domain.base import Fingerprint, JsonObject, Value
-from ..domain.ports import SourceUnavailable
-from ..domain.telemetry import Firing, Window
-from ..domain.texts.messages import some_of
-from ..domain.texts.wording import counted
-from ..ingest import parse_alertmanager
-from ..ingest.correlation import COMES_AND_GOES_WITHIN
-from ..ingest.heartbeats import meant_for_alerting
-from ..ingest.sources.cloudwatch import Origin, read_alarm_messages
-from ..telemetry.source import Source
+from incident_commander.alerts import parse_alertmanager
+from incident_commander.alerts.grouping.correlation import COMES_AND_GOES_WITHIN
+from incident_commander.alerts.heartbeats import meant_for_alerting
+from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_messages
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import Fingerprint, JsonObject, Value
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Firing, Window
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.wording import counted
+from incident_commander.telemetry.source import Source
+
 from .past import Patience, Stopped
 
 MOST_FIRINGS = 5000

@@ -6,10 +6,11 @@ from datetime import timedelta
 from heapq import nsmallest
 from typing import Literal
 
-from ..domain.base import UtcDatetime, Value
-from ..domain.findings import FaultKind
-from ..domain.plan import ActionName
-from ..domain.telemetry import PRODUCTION, Change
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.telemetry import PRODUCTION, Change
+
 from .episodes import Episode
 
 NOBODY = "none"

@@ -8,14 +8,24 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import TypeVar
 
-from ..domain.base import RunId
-from ..domain.findings import Prediction
-from ..domain.incident import ClockKind, Incident
-from ..domain.ports import RAISE_LIMIT, Environment, NoHindsight, NotConfigured, SourceUnavailable
-from ..domain.scores import Scores
-from ..domain.telemetry import Change, Gap, LogRecord, MetricSeries, Span, Topology, Window, gaps_of, with_gaps_of
-from ..telemetry.ttl_cache import TtlCache
-from ..telemetry.unconfigured import NoTelemetry
+from incident_commander.core.base import RunId
+from incident_commander.core.diagnosis.findings import Prediction
+from incident_commander.core.diagnosis.scores import Scores
+from incident_commander.core.incident import ClockKind, Incident
+from incident_commander.core.ports import RAISE_LIMIT, Environment, NoHindsight, NotConfigured, SourceUnavailable
+from incident_commander.core.telemetry import (
+    Change,
+    Gap,
+    LogRecord,
+    MetricSeries,
+    Span,
+    Topology,
+    Window,
+    gaps_of,
+    with_gaps_of,
+)
+from incident_commander.telemetry.ttl_cache import TtlCache
+from incident_commander.telemetry.unconfigured import NoTelemetry
 
 T = TypeVar("T")
 

@@ -6,13 +6,14 @@ from typing import Literal
 
 import numpy as np
 
-from ..actions.catalogue import load_catalogue
-from ..analysis.learning.calibration import wilson_interval
-from ..business.response_times import load_response_times
-from ..domain.base import Value
-from ..domain.plan import Action
-from ..domain.telemetry import Window
-from ..domain.texts.wording import action_text, words
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.telemetry import Window
+from incident_commander.core.texts.wording import action_text, words
+from incident_commander.diagnosis.learning.calibration import wilson_interval
+from incident_commander.fixes.catalogue import load_catalogue
+
+from ..impact.response_times import load_response_times
 from .episodes import Episode
 from .outcomes import NOBODY, EpisodeOutcome, matched
 

@@ -14,36 +14,37 @@ from typing import NoReturn, TypeVar, get_args
 from dbos import StepOptions
 from dbos import error as dbos_error
 
-from ..actions.catalogue import load_catalogue
-from ..actions.gate import Gate
-from ..actions.register import StoredRegister
-from ..consensus.keys import Keyring, key_source
-from ..consensus.quarantine import load_rules
-from ..consensus.rule import rule
-from ..domain.alert import Alert
-from ..domain.base import IncidentId, ServiceName, Value
-from ..domain.incident import Incident
-from ..domain.memory import MemoryMode
-from ..domain.plan import ActionName
-from ..domain.ports import SourceUnavailable
-from ..domain.telemetry import Snapshot
-from ..ingest import Intake, merge
-from ..paging.channels import AppriseNotifier
-from ..practice.trust import installed_ladder
-from ..response.faults import Faults
-from ..response.follow_up import FollowUp
-from ..response.learning.examples import keep_round
-from ..response.lifecycle import Lifecycle
-from ..response.memory import LocalMemory
-from ..response.quarantine import Quarantine
-from ..response.same_cause import SameCause
-from ..response.snapshots import load_snapshot
-from ..response.stage_context import Next, StageContext
-from ..response.stages import Stages
-from ..response.trust import Trust
-from ..response.voting import VotersHere
-from ..response.workers import Workers
-from ..store import Database, Unit
+from incident_commander.alerts import Intake, merge
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import IncidentId, ServiceName, Value
+from incident_commander.core.diagnosis.memory import MemoryMode
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.telemetry import Snapshot
+from incident_commander.demo.runs.trust import installed_ladder
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.consensus.keys import Keyring, key_source
+from incident_commander.fixes.consensus.quarantine import load_rules
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.policy.gate import Gate
+from incident_commander.fixes.policy.register import StoredRegister
+from incident_commander.oncall.channels import AppriseNotifier
+
+from ..collecting.snapshots import load_snapshot
+from ..fixing.trust import Trust
+from ..follow_up import FollowUp
+from ..learning.examples import keep_round
+from ..learning.memory import LocalMemory
+from ..lifecycle import Lifecycle
+from ..same_cause import SameCause
+from ..stage_context import Next, StageContext
+from ..stages import Stages
+from ..voting.ballots import VotersHere
+from ..voting.faults import Faults
+from ..voting.quarantine import Quarantine
+from ..workers import Workers
 from .folder import Folder
 from .past import Past, Stopped
 

@@ -7,19 +7,20 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import get_args
 
-from ..actions.policy import FilePolicy
-from ..actions.rules import Rule
-from ..domain.alert import Alert
-from ..domain.base import ServiceName, utc_now
-from ..domain.incident import ClockKind
-from ..domain.memory import MemoryMode
-from ..domain.plan import ActionName
-from ..domain.ports import ChangesPort, Environment, SourceUnavailable
-from ..domain.record import IncidentRecord
-from ..domain.telemetry import Window
-from ..domain.texts.wording import counted
-from ..response.workers import Workers
-from ..store import Database, migrate
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import ServiceName, utc_now
+from incident_commander.core.diagnosis.memory import MemoryMode
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.incident import ClockKind
+from incident_commander.core.ports import ChangesPort, Environment, SourceUnavailable
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database, migrate
+from incident_commander.core.telemetry import Window
+from incident_commander.core.texts.wording import counted
+from incident_commander.fixes.policy.policy import FilePolicy
+from incident_commander.fixes.policy.rules import Rule
+
+from ..workers import Workers
 from .episodes import Episode, episodes_of
 from .folder import Backtest, Folder
 from .history import history_of

@@ -4,11 +4,12 @@ import asyncio
 import sys
 from pathlib import Path
 
-from ..actions.ladder import Ladder
-from ..domain.base import utc_now
-from ..domain.telemetry import Window
-from ..store import Database
-from ..telemetry.ttl_cache import TtlCache
+from incident_commander.core.base import utc_now
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import Window
+from incident_commander.fixes.policy.ladder import Ladder
+from incident_commander.telemetry.ttl_cache import TtlCache
+
 from .confirming import Confirmation, confirm
 from .folder import MOST_DAYS, Backtest, Backtests, Folder
 from .outcomes import Outcomes

@@ -4,15 +4,16 @@ import asyncio
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 
-from ..domain.base import JsonObject
-from ..domain.event import EventKind
-from ..domain.operator import TrustChange
-from ..domain.record import IncidentRecord
-from ..domain.telemetry import Window
-from ..domain.texts.wording import counted
-from ..paging.service import Notifications
-from ..store import Database
-from ..telemetry.recorded_changes import RecordedChanges
+from incident_commander.core.base import JsonObject
+from incident_commander.core.event import EventKind
+from incident_commander.core.fixes.operator import TrustChange
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import Window
+from incident_commander.core.texts.wording import counted
+from incident_commander.oncall.service import Notifications
+from incident_commander.telemetry.recorded_changes import RecordedChanges
+
 from .episodes import Episode, episodes_of
 from .outcomes import EpisodeOutcome
 from .report import Report, report_of

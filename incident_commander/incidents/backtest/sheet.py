@@ -6,10 +6,11 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TypeVar, get_args
 
-from ..actions.catalogue import load_catalogue
-from ..domain.findings import FaultKind
-from ..domain.spreadsheet import MOST_BYTES, BadSheet, Column, Row, read_sheet, write_sheet
-from ..domain.texts.wording import action_text
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.spreadsheet import MOST_BYTES, BadSheet, Column, Row, read_sheet, write_sheet
+from incident_commander.core.texts.wording import action_text
+from incident_commander.fixes.catalogue import load_catalogue
+
 from .episodes import Episode
 from .outcomes import BEFORE_PAGE, NOBODY, EpisodeOutcome, Fix, Rating, matched
 

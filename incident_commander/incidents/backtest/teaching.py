@@ -2,11 +2,12 @@
 
 import asyncio
 
-from ..domain.base import ServiceName, utc_now
-from ..domain.labels import CauseLabel
-from ..response.learning.examples import rows_of_round
-from ..response.learning.labels import MOST_LABELS, checked_label, record_labels, teaching_labels, withdraw_label
-from ..store import Database
+from incident_commander.core.base import ServiceName, utc_now
+from incident_commander.core.diagnosis.labels import CauseLabel
+from incident_commander.core.store import Database
+
+from ..learning.examples import rows_of_round
+from ..learning.labels import MOST_LABELS, checked_label, record_labels, teaching_labels, withdraw_label
 from .episodes import Episode
 from .folder import Backtest, Folder
 from .outcomes import NOBODY, EpisodeOutcome, matched

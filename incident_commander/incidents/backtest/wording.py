@@ -1,8 +1,9 @@
 """Formats a backtest report as text for the web page, the terminal and the weekly message."""
 
-from ..domain.base import Value
-from ..domain.telemetry import Window
-from ..domain.texts import wording as text
+from incident_commander.core.base import Value
+from incident_commander.core.telemetry import Window
+from incident_commander.core.texts import wording as text
+
 from .episodes import Episode
 from .outcomes import NOBODY, EpisodeOutcome
 from .report import Range, Report, Row, Tally

@@ -4,15 +4,15 @@ import re
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 
-from ..analysis.call_graph import reached_from
-from ..domain.account import AccountState, ApiCall, Edit, Resource
-from ..domain.alert import Alert
-from ..domain.api_calls import HEALTH, summary_of
-from ..domain.base import ServiceName
-from ..domain.ports import Environment, KnownTopologyPort, SourceUnavailable
-from ..domain.telemetry import Change, Topology, Window
-from ..ingest.aws_resources import under_resource_names
-from ..ingest.identity import identify
+from incident_commander.alerts.naming.aws_resources import under_resource_names
+from incident_commander.alerts.naming.identity import identify
+from incident_commander.core.alert import Alert
+from incident_commander.core.aws.account import AccountState, ApiCall, Edit, Resource
+from incident_commander.core.aws.api_calls import HEALTH, summary_of
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import Environment, KnownTopologyPort, SourceUnavailable
+from incident_commander.core.telemetry import Change, Topology, Window
+from incident_commander.diagnosis.call_graph import reached_from
 
 _SAME_SECONDS = 120.0
 """A revision and an API call count as one change if they are at most this far apart."""

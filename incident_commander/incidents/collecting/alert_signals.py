@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 from datetime import datetime
 
-from ..domain.alert import Alert
-from ..domain.ports import AlertRulesPort, SourceUnavailable
-from ..domain.telemetry import AlertSignal, Gap, Incomplete, MetricSeries, Window, gaps_of
+from incident_commander.core.alert import Alert
+from incident_commander.core.ports import AlertRulesPort, SourceUnavailable
+from incident_commander.core.telemetry import AlertSignal, Gap, Incomplete, MetricSeries, Window, gaps_of
 
 MOST_ALERTS = 50
 """The maximum number of alerts that a diagnosis reads. In an alert storm, later alerts add little information."""

@@ -3,10 +3,10 @@
 from collections.abc import Iterable
 from typing import TypeVar
 
-from ..analysis.meaning.metric_kinds import meaning_of
-from ..domain.findings import Evidence
-from ..domain.telemetry import MetricSeries, MetricTrace
-from ..domain.texts.wording import mentions_metric
+from incident_commander.core.diagnosis.findings import Evidence
+from incident_commander.core.telemetry import MetricSeries, MetricTrace
+from incident_commander.core.texts.wording import mentions_metric
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
 
 Metric = TypeVar("Metric", MetricSeries, MetricTrace)
 

@@ -6,12 +6,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta
 
-from ..analysis.changes.releases.cohorts import unreported_releases
-from ..analysis.root_cause.detail_targets import leading_suspects
-from ..domain.base import ServiceName
-from ..domain.ports import DetailsPort, SourceUnavailable
-from ..domain.telemetry import Details, Gap, Observations, Suspect, Window
-from ..telemetry.hosts.series import host_details
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import DetailsPort, SourceUnavailable
+from incident_commander.core.telemetry import Details, Gap, Observations, Suspect, Window
+from incident_commander.diagnosis.changes.releases.cohorts import unreported_releases
+from incident_commander.diagnosis.root_cause.detail_targets import leading_suspects
+from incident_commander.platforms.hosts.telemetry.series import host_details
 
 AROUND_ONSET = timedelta(minutes=30)
 """The period before and after the start of an incident for which detailed telemetry is read.

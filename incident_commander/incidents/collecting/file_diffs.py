@@ -3,17 +3,17 @@
 They are kept apart from the ledger and the snapshot, from which notifications, reports and public pages are computed.
 """
 
-from ..access import Operator
-from ..domain.approval_options import shown_options
-from ..domain.base import Digest, IncidentId, UtcDatetime, Value
-from ..domain.findings import Diagnosis
-from ..domain.hosts import FileChange, Restore
-from ..domain.log_access import LogAccess
-from ..domain.plan import FileVersions, Plan
-from ..domain.record import IncidentRecord
-from ..domain.restore_diffs import CUT_NOTE, build_restore
-from ..domain.telemetry import Observations
-from ..store import Database, Unit, UnknownIncident
+from incident_commander.core.access import Operator
+from incident_commander.core.base import Digest, IncidentId, UtcDatetime, Value
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.fixes.approval_options import shown_options
+from incident_commander.core.fixes.plan import FileVersions, Plan
+from incident_commander.core.fixes.restore_diffs import CUT_NOTE, build_restore
+from incident_commander.core.hosts import FileChange, Restore
+from incident_commander.core.privacy.log_access import LogAccess
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database, Unit, UnknownIncident
+from incident_commander.core.telemetry import Observations
 
 MAX_DIFFS = 40
 """How many changes are stored for an incident. This covers two files on each host that a diagnosis reads."""

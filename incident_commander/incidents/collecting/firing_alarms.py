@@ -4,14 +4,15 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from ..analysis.account.defects import causes_in
-from ..analysis.account.named_resources import with_named_resources
-from ..analysis.account.side_notes import as_lead, as_part_of_cause, with_unusable_balancers
-from ..analysis.account.view import Account
-from ..analysis.defects.detected import DetectedDefect
-from ..analysis.first_symptoms import FirstSymptoms, SymptomSpan, is_clearly_after, symptom_start
-from ..domain.base import ServiceName
-from ..domain.telemetry import AlertSignal, Window, from_epoch
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import AlertSignal, Window, from_epoch
+from incident_commander.diagnosis.defects.detected import DetectedDefect
+from incident_commander.diagnosis.first_symptoms import FirstSymptoms, SymptomSpan, is_clearly_after, symptom_start
+from incident_commander.platforms.aws.defects.defects import causes_in
+from incident_commander.platforms.aws.defects.named_resources import with_named_resources
+from incident_commander.platforms.aws.defects.side_notes import as_lead, as_part_of_cause, with_unusable_balancers
+from incident_commander.platforms.aws.defects.view import Account
+
 from .account_state import with_content
 from .observe import LONGEST_WAVE, LOOKBACK, SAME_WAVE
 

@@ -3,10 +3,10 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from ..domain.alert import Alert
-from ..domain.base import ServiceName
-from ..domain.memory import Cause, Similar
-from ..domain.telemetry import Change, LogRecord, Observations, Topology
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.memory import Cause, Similar
+from incident_commander.core.telemetry import Change, LogRecord, Observations, Topology
 
 Successors = Mapping[ServiceName, tuple[ServiceName, ...]]
 """The alerting services that replace each original service, in the order in which their alerts began."""

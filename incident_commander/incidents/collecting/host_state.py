@@ -5,13 +5,13 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 
-from ..domain.alert import Alert
-from ..domain.base import ServiceName
-from ..domain.ports import HostsPort, read_or
-from ..domain.telemetry import Gap, Observations, Signal
-from ..telemetry.hosts.changes import host_changes
-from ..telemetry.hosts.choosing import services_that_matter
-from ..telemetry.hosts.same_lines import without_copies
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import HostsPort, read_or
+from incident_commander.core.telemetry import Gap, Observations, Signal
+from incident_commander.platforms.hosts.telemetry.changes import host_changes
+from incident_commander.platforms.hosts.telemetry.choosing import services_that_matter
+from incident_commander.platforms.hosts.telemetry.same_lines import without_copies
 
 
 async def with_host_state(seen: Observations, port: HostsPort | None, alerts: Sequence[Alert]) -> Observations:

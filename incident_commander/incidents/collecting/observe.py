@@ -7,21 +7,22 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import Protocol
 
-from ..analysis.account.named_resources import with_named_resources
-from ..domain.alert import Alert
-from ..domain.base import ServiceName
-from ..domain.findings import Impact
-from ..domain.hosts import HostState
-from ..domain.incident import Incident
-from ..domain.ports import Environment, read_or
-from ..domain.provenance import Provenance
-from ..domain.reason_codes import coded_reason
-from ..domain.record import IncidentRecord
-from ..domain.telemetry import AlertSignal, Gap, Observations, Signal, Topology, Window
-from ..ingest.aws_resources import under_resource_names, with_watched_services
-from ..ingest.stages import changes_for
-from ..telemetry.topology.logged_calls import with_logged_calls
-from ..telemetry.unconfigured import NoTelemetry
+from incident_commander.alerts.naming.aws_resources import under_resource_names, with_watched_services
+from incident_commander.alerts.naming.stages import changes_for
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Impact
+from incident_commander.core.hosts import HostState
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import Environment, read_or
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import AlertSignal, Gap, Observations, Signal, Topology, Window
+from incident_commander.platforms.aws.defects.named_resources import with_named_resources
+from incident_commander.telemetry.topology.logged_calls import with_logged_calls
+from incident_commander.telemetry.unconfigured import NoTelemetry
+
 from .account_state import for_alerts, services_to_read, with_content
 from .alert_signals import alert_signals, firing_at
 from .details import with_details

@@ -7,11 +7,12 @@ from datetime import timedelta
 
 import numpy as np
 
-from ..analysis.root_cause.alerts import beyond_threshold
-from ..analysis.root_cause.detail_targets import busier_services
-from ..domain.alert import Alert
-from ..domain.ports import Environment, SourceUnavailable
-from ..domain.telemetry import AlertSignal, Details, Observations, Suspect, Window
+from incident_commander.core.alert import Alert
+from incident_commander.core.ports import Environment, SourceUnavailable
+from incident_commander.core.telemetry import AlertSignal, Details, Observations, Suspect, Window
+from incident_commander.diagnosis.root_cause.alerts import beyond_threshold
+from incident_commander.diagnosis.root_cause.detail_targets import busier_services
+
 from .alert_signals import alert_signals
 from .details import read_details
 

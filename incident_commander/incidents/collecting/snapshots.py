@@ -3,16 +3,13 @@
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 
-from ..agents.case import Case
-from ..analysis.call_graph import call_graph
-from ..analysis.downsampling import downsampled
-from ..analysis.meaning.metric_kinds import NO_TROUBLE, meaning_of
-from ..domain.alert import Alert
-from ..domain.base import IncidentId
-from ..domain.findings import Anomaly, Diagnosis
-from ..domain.ports import Environment, SourceUnavailable
-from ..domain.record import IncidentRecord
-from ..domain.telemetry import (
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.findings import Anomaly, Diagnosis
+from incident_commander.core.ports import Environment, SourceUnavailable
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.telemetry import (
     AlertSignal,
     AlertTrace,
     MetricSeries,
@@ -21,13 +18,17 @@ from ..domain.telemetry import (
     Snapshot,
     Window,
 )
-from ..domain.texts.wording import mentions_metric
-from ..store import Database, Unit
+from incident_commander.core.texts.wording import mentions_metric
+from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.downsampling import downsampled
+from incident_commander.diagnosis.meaning.metric_kinds import NO_TROUBLE, meaning_of
+from incident_commander.fixes.agents.case import Case
+
+from ..stage_context import StageContext
 from .alert_signals import signal_again
 from .cited_metrics import cited_metric
 from .file_diffs import keep_diffs
 from .observe import LONGEST_WAVE
-from .stage_context import StageContext
 
 PLOTS, POINTS = 3, 120
 MOST_CALLS, MOST_CHANGES, MOST_CITED = 200, 50, 12

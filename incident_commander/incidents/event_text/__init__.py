@@ -6,10 +6,11 @@ from pathlib import Path
 
 from pydantic import RootModel
 
-from ...domain.event import Event, EventKind
-from ...domain.files.toml import load_toml
-from ...domain.plan import Plan
-from ...domain.texts.stored_reasons import reason_of
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.texts.stored_reasons import reason_of
+
 from .base import EventText, Tone, capitalised, text_field
 from .decisions import about_action, about_vote
 from .incidents import about_incident, closing_of, is_closure

@@ -4,7 +4,7 @@ from typing import Literal, NamedTuple
 
 from pydantic import JsonValue
 
-from ...domain.base import JsonObject
+from incident_commander.core.base import JsonObject
 
 Tone = Literal["quiet", "plain", "good", "warn", "bad", "mark"]
 

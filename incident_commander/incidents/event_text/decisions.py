@@ -4,13 +4,22 @@ from collections.abc import Sequence
 
 from pydantic import JsonValue
 
-from ...domain.ballot import Rejection, Round, SignedBallot, Tally
-from ...domain.base import Digest
-from ...domain.event import Event
-from ...domain.plan import Action, ApprovalAnswer, ApprovalRequest, Authorisation, CheckOutcome, Plan, Receipt
-from ...domain.reason_codes import coded_reason
-from ...domain.texts import wording as text
-from ...domain.texts.stored_reasons import current_wording, reason_of
+from incident_commander.core.base import Digest
+from incident_commander.core.event import Event
+from incident_commander.core.fixes.ballot import Rejection, Round, SignedBallot, Tally
+from incident_commander.core.fixes.plan import (
+    Action,
+    ApprovalAnswer,
+    ApprovalRequest,
+    Authorisation,
+    CheckOutcome,
+    Plan,
+    Receipt,
+)
+from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.stored_reasons import current_wording, reason_of
+
 from .base import EventText, Tone, capitalised, list_field, text_field
 from .words import ENDED_WORDS, ROUND_WORDS, disagreement_words
 

@@ -3,15 +3,16 @@
 from datetime import datetime
 from typing import NamedTuple
 
-from ...domain.base import JsonObject
-from ...domain.event import PAGER, Event, EventKind, Update
-from ...domain.incident import FIX_PREFIX
-from ...domain.manual import Hint, Order
-from ...domain.reason_codes import coded_reason
-from ...domain.responders import RESPONDER_EVENTS, ResponderRequest
-from ...domain.texts import wording as text
-from ...domain.texts.stored_reasons import current_wording, reason_of
-from ...domain.trial_mode import WithheldPage
+from incident_commander.core.base import JsonObject
+from incident_commander.core.event import PAGER, Event, EventKind, Update
+from incident_commander.core.fixes.manual import Hint, Order
+from incident_commander.core.incident import FIX_PREFIX
+from incident_commander.core.oncall.responders import RESPONDER_EVENTS, ResponderRequest
+from incident_commander.core.oncall.trial_mode import WithheldPage
+from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.stored_reasons import current_wording, reason_of
+
 from .base import EventText, Tone, capitalised, text_field
 
 ESCALATED = "Escalated to a responder"

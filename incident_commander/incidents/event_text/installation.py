@@ -1,12 +1,13 @@
 """Describes the events that concern the whole installation."""
 
-from ...domain.absence import COVER_REMOVED, Absence
-from ...domain.event import Event, EventKind
-from ...domain.manual import Silence
-from ...domain.override import Override
-from ...domain.texts import wording as text
-from ...domain.texts.stored_reasons import reason_of
-from ...domain.trial_mode import TrialMode
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.oncall.absence import COVER_REMOVED, Absence
+from incident_commander.core.oncall.override import Override
+from incident_commander.core.oncall.trial_mode import TrialMode
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.stored_reasons import reason_of
+
 from .base import EventText, capitalised, text_field
 
 

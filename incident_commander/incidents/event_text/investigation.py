@@ -2,21 +2,22 @@
 
 from collections.abc import Sequence
 
-from ...domain.base import JsonObject
-from ...domain.event import AgentRun, Event
-from ...domain.findings import Diagnosis, Prediction
-from ...domain.labels import CauseLabel
-from ...domain.memory import Correction, Recalled, Remembered
-from ...domain.model_investigation import ModelInvestigation, Step
-from ...domain.reasoning import AiAnswers, Passage, Suspicion
-from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import evidence_statement, place_text
-from ...domain.texts.fault_texts import cause_phrase
-from ...domain.texts.missing_data import missing_data
-from ...domain.texts.model_texts import conclusion_text, without_untrusted_name
-from ...domain.texts.stored_reasons import current_wording, reason_of
-from ...domain.texts.titles import capitalised_title, diagnosis_title
-from ...domain.usage import ReasoningTask
+from incident_commander.core.base import JsonObject
+from incident_commander.core.diagnosis.findings import Diagnosis, Prediction
+from incident_commander.core.diagnosis.labels import CauseLabel
+from incident_commander.core.diagnosis.memory import Correction, Recalled, Remembered
+from incident_commander.core.event import AgentRun, Event
+from incident_commander.core.llm.investigation import ModelInvestigation, Step
+from incident_commander.core.llm.requests import AiAnswers, Passage, Suspicion
+from incident_commander.core.llm.usage import ReasoningTask
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import evidence_statement, place_text
+from incident_commander.core.texts.fault_texts import cause_phrase
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.model_texts import conclusion_text, without_untrusted_name
+from incident_commander.core.texts.stored_reasons import current_wording, reason_of
+from incident_commander.core.texts.titles import capitalised_title, diagnosis_title
+
 from .base import EventText, capitalised, list_field, text_field
 from .words import fault_words, label_action, label_words, prediction_words, stage_words
 

@@ -1,13 +1,14 @@
 """Puts stages, causes, predictions and the results of votes into words."""
 
-from ...domain.ballot import VOTERS, Tally
-from ...domain.findings import Diagnosis, FaultKind, Hypothesis, Prediction
-from ...domain.labels import CauseLabel, StatedFault
-from ...domain.plan import Ended
-from ...domain.texts import wording as text
-from ...domain.texts.fault_texts import cause_phrase
-from ...domain.texts.stored_reasons import current_wording
-from ...domain.texts.titles import capitalised_title
+from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind, Hypothesis, Prediction
+from incident_commander.core.diagnosis.labels import CauseLabel, StatedFault
+from incident_commander.core.fixes.ballot import VOTERS, Tally
+from incident_commander.core.fixes.plan import Ended
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.fault_texts import cause_phrase
+from incident_commander.core.texts.stored_reasons import current_wording
+from incident_commander.core.texts.titles import capitalised_title
+
 from .base import capitalised
 
 ENDED_WORDS: dict[Ended, str] = {

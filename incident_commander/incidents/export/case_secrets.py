@@ -5,7 +5,7 @@ from typing import TypeVar, cast
 
 from pydantic import BaseModel
 
-from ..domain.texts.redaction import redact_fields, redact_secrets
+from incident_commander.core.privacy.redaction import redact_fields, redact_secrets
 
 T = TypeVar("T")
 

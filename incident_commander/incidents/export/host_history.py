@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 from typing import TypeVar
 
-from ..domain.hosts import Disk, Endpoint, Event, HostReport, HostService, HostState, ServiceEvent
+from incident_commander.core.hosts import Disk, Endpoint, Event, HostReport, HostService, HostState, ServiceEvent
 
 _READING_TIME = timedelta(seconds=10)
 """A diagnosis has its reports within this time of its start, so it still sees what happens until then."""

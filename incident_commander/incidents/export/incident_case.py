@@ -5,25 +5,26 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Literal
 
-from ..analysis.cluster import defects_in
-from ..analysis.root_cause.reading import IncidentReading
-from ..domain.alert import Alert
-from ..domain.aws_lookups.results import AwsLookup, nearest_to
-from ..domain.base import IncidentId
-from ..domain.findings import Defect
-from ..domain.labels import CauseLabel
-from ..domain.ports import Environment, SourceUnavailable
-from ..domain.record import IncidentRecord
-from ..domain.telemetry import AlertSignal, Gap, Observations, from_epoch
-from ..response.account_state import for_alerts
-from ..response.details import with_constants
-from ..response.learning.labels import LABEL_EVENTS, labels_in
-from ..response.memory import said_of
-from ..response.observe import has_telemetry, observe, wave_began
-from ..store import Unit
-from ..telemetry.case_folder import CaseAlert, CaseFolder
-from ..telemetry.case_folder.labelled import GroundTruth
-from ..telemetry.unconfigured import NoTelemetry
+from incident_commander.core.alert import Alert
+from incident_commander.core.aws.lookups.results import AwsLookup, nearest_to
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.diagnosis.labels import CauseLabel
+from incident_commander.core.ports import Environment, SourceUnavailable
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Unit
+from incident_commander.core.telemetry import AlertSignal, Gap, Observations, from_epoch
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+from incident_commander.platforms.kubernetes.defects import defects_in
+from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder
+from incident_commander.telemetry.case_folder.labelled import GroundTruth
+from incident_commander.telemetry.unconfigured import NoTelemetry
+
+from ..collecting.account_state import for_alerts
+from ..collecting.details import with_constants
+from ..collecting.observe import has_telemetry, observe, wave_began
+from ..learning.labels import LABEL_EVENTS, labels_in
+from ..learning.memory import said_of
 from .case_secrets import without_any_secret
 from .host_history import host_as_of
 

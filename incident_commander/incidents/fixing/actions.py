@@ -5,15 +5,16 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Literal
 
-from ..actions.catalogue import OutOfBounds
-from ..actions.gate import Disputed, Gate, Refused
-from ..domain.ballot import Certificate
-from ..domain.event import EventKind
-from ..domain.manual import Order
-from ..domain.plan import ApprovalAnswer, Ended, Plan, Receipt
-from ..domain.ports import ActionFailed, OutcomeUnknown
-from ..domain.texts.wording import full_stop
-from .stage_context import StageContext
+from incident_commander.core.event import EventKind
+from incident_commander.core.fixes.ballot import Certificate
+from incident_commander.core.fixes.manual import Order
+from incident_commander.core.fixes.plan import ApprovalAnswer, Ended, Plan, Receipt
+from incident_commander.core.ports import ActionFailed, OutcomeUnknown
+from incident_commander.core.texts.wording import full_stop
+from incident_commander.fixes.catalogue import OutOfBounds
+from incident_commander.fixes.policy.gate import Disputed, Gate, Refused
+
+from ..stage_context import StageContext
 
 ASK_AGAIN_AFTER = (timedelta(seconds=15), timedelta(minutes=1))
 """The delays, on the incident's clock, between attempts to determine whether an action was applied.

@@ -5,23 +5,24 @@ from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Literal
 
-from ..actions.authority import covers
-from ..actions.catalogue import Catalogue, OutOfBounds
-from ..domain.approval_options import Option, agents_option, is_about, open_options, shown_options
-from ..domain.base import Digest, IncidentId
-from ..domain.incident import Incident
-from ..domain.log_access import current_log_access, limit_logs_to
-from ..domain.plan import ApprovalAnswer, Argument, Plan, Proposal, is_same_fix
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from ..paging.decisions.teams import Responder, share_of
-from ..paging.routes.routing import Routing
-from ..store import Database, Unit
-from ..store.manual_changes import NotPossible
-from .assignment import take
+from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.fixes.approval_options import Option, agents_option, is_about, open_options, shown_options
+from incident_commander.core.fixes.plan import ApprovalAnswer, Argument, Plan, Proposal, is_same_fix
+from incident_commander.core.incident import Incident
+from incident_commander.core.privacy.log_access import current_log_access, limit_logs_to
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.texts import wording as text
+from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
+from incident_commander.fixes.policy.authority import covers
+from incident_commander.oncall.decisions.teams import Responder, share_of
+from incident_commander.oncall.routes.routing import Routing
+
+from ..people.assignment import take
+from ..proposals.answers import ProposalAnswers
+from ..stage_context import load_record
 from .pending_approval import PendingApproval, pending_approval, warning_key
-from .proposals.answers import ProposalAnswers
-from .stage_context import load_record
 
 APPROVAL_LIFE = timedelta(minutes=15)
 """How long an approval is valid, on the incident's clock. It is limited because the situation may change."""

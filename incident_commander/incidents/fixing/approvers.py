@@ -3,12 +3,12 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from ..access import Operator
-from ..access.accounts import Accounts
-from ..domain.approval_options import shown_options
-from ..domain.base import Digest, IncidentId
-from ..domain.record import IncidentRecord
-from ..store import UnknownIncident
+from incident_commander.core.access import Operator
+from incident_commander.core.access.accounts import Accounts
+from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.fixes.approval_options import shown_options
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import UnknownIncident
 
 MOST_NAMED = 5
 """The most approvers that a sentence names."""

@@ -1,15 +1,15 @@
 """Decides whether a certified plan is run or left to a person. Replays apply the same rules."""
 
-from ..actions.authority import TRUST_RULE
-from ..agents import diagnosis
-from ..domain.approval_options import is_about
-from ..domain.attempts import attempts
-from ..domain.findings import Diagnosis
-from ..domain.plan import ApprovalAnswer, Authorisation, Plan, is_same_step
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from ..domain.texts.diagnosis_texts import place_text
-from ..domain.texts.host_texts import FILE_CHANGED_AGAIN
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.fixes.approval_options import is_about
+from incident_commander.core.fixes.attempts import attempts
+from incident_commander.core.fixes.plan import ApprovalAnswer, Authorisation, Plan, is_same_step
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import place_text
+from incident_commander.core.texts.host_texts import FILE_CHANGED_AGAIN
+from incident_commander.fixes.agents import diagnosis
+from incident_commander.fixes.policy.authority import TRUST_RULE
 
 
 def refusal(plan: Plan, found: Diagnosis | None, record: IncidentRecord) -> str:

@@ -5,20 +5,20 @@ from typing import Literal
 
 from pydantic import Field
 
-from ..actions.catalogue import ArgumentSpec, Catalogue, ChoiceArgument, NumberArgument
-from ..agents.plan_reason import plan_reason
-from ..domain.approval_options import Option, shown_options
-from ..domain.ballot import Tally
-from ..domain.base import Digest, IncidentId, UtcDatetime, Value
-from ..domain.findings import Diagnosis
-from ..domain.model_investigation import ModelInvestigation
-from ..domain.model_proposals import proposal_of
-from ..domain.plan import Action, ActionName, Argument, Plan, Proposal, is_same_fix
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from ..domain.texts.diagnosis_texts import diagnosis_paragraph
-from ..domain.texts.model_texts import conclusion_text, disagreement_text, without_untrusted_name
-from ..domain.texts.proposal_texts import REVISED, ProposedBy, objection_texts, support_text
+from incident_commander.core.base import Digest, IncidentId, UtcDatetime, Value
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.fixes.approval_options import Option, shown_options
+from incident_commander.core.fixes.ballot import Tally
+from incident_commander.core.fixes.plan import Action, ActionName, Argument, Plan, Proposal, is_same_fix
+from incident_commander.core.llm.investigation import ModelInvestigation
+from incident_commander.core.llm.proposals import proposal_of
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import diagnosis_paragraph
+from incident_commander.core.texts.model_texts import conclusion_text, disagreement_text, without_untrusted_name
+from incident_commander.core.texts.proposal_texts import REVISED, ProposedBy, objection_texts, support_text
+from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.catalogue import ArgumentSpec, Catalogue, ChoiceArgument, NumberArgument
 
 MAX_FACT_LENGTH = 300
 """The number of characters of a cited fact that are shown. This is a few lines on a phone."""

@@ -2,17 +2,18 @@
 
 from datetime import UTC, datetime
 
-from ..actions.kill_switch import kill_switch, throw_kill_switch
-from ..actions.ladder import Ladder
-from ..domain.base import IncidentId
-from ..domain.incident import Incident
-from ..domain.operator import KillSwitch, TrustChange, TrustRow
-from ..domain.plan import ActionName, Plan, TrustLevel
-from ..domain.record import IncidentRecord
-from ..domain.texts.wording import words
-from ..domain.traits import World
-from ..store import Database
-from .stage_context import load_record
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.operator import KillSwitch, TrustChange, TrustRow
+from incident_commander.core.fixes.plan import ActionName, Plan, TrustLevel
+from incident_commander.core.incident import Incident
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.core.texts.wording import words
+from incident_commander.core.traits import World
+from incident_commander.fixes.policy.kill_switch import kill_switch, throw_kill_switch
+from incident_commander.fixes.policy.ladder import Ladder
+
+from ..stage_context import load_record
 
 
 class NotAdvised(Exception):

@@ -6,18 +6,19 @@ from collections.abc import Awaitable, Callable, Sequence
 from datetime import UTC, datetime, timedelta
 from functools import partial
 
-from ..agents import verification
-from ..domain.alert import Alert
-from ..domain.cluster import ClusterState
-from ..domain.event import AgentRun
-from ..domain.plan import Check, CheckOutcome, Plan, Receipt
-from ..domain.ports import read_or
-from ..domain.telemetry import Gap, MetricSeries, Window
-from ..domain.texts.wording import as_sentence, check_subject
-from .alert_signals import signal_again
-from .observe import LOOKBACK
-from .risk_checks import judge_risk
-from .stage_context import StageContext
+from incident_commander.core.alert import Alert
+from incident_commander.core.event import AgentRun
+from incident_commander.core.fixes.plan import Check, CheckOutcome, Plan, Receipt
+from incident_commander.core.kubernetes import ClusterState
+from incident_commander.core.ports import read_or
+from incident_commander.core.telemetry import Gap, MetricSeries, Window
+from incident_commander.core.texts.wording import as_sentence, check_subject
+from incident_commander.fixes import verification
+
+from ..collecting.alert_signals import signal_again
+from ..collecting.observe import LOOKBACK
+from ..risks.checks import judge_risk
+from ..stage_context import StageContext
 
 POLL = timedelta(seconds=15)
 """How often metrics and clusters are read, on the incident's clock. This matches the usual scrape interval."""

@@ -7,17 +7,18 @@ from collections.abc import Collection, Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-from ..analysis.call_graph import call_graph
-from ..domain.base import IncidentId, Value
-from ..domain.event import INSTALLATION, Event, EventKind, NewEvent
-from ..domain.health import HealthRow
-from ..domain.impact import NOTHING, Assessment, Costs
-from ..domain.ports import Environment, SourceUnavailable
-from ..domain.provenance import Provenance
-from ..domain.record import IncidentRecord
-from ..domain.telemetry import MetricSeries, Observations, Topology, Window
-from ..domain.texts import wording as text
-from ..store import Database, Unit
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.event import INSTALLATION, Event, EventKind, NewEvent
+from incident_commander.core.health import HealthRow
+from incident_commander.core.impact import NOTHING, Assessment, Costs
+from incident_commander.core.ports import Environment, SourceUnavailable
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.telemetry import MetricSeries, Observations, Topology, Window
+from incident_commander.core.texts import wording as text
+from incident_commander.diagnosis.call_graph import call_graph
+
 from .cost_file import CostFileError, load_costs
 from .facts import ending_of
 from .former_prices import under_priced_names

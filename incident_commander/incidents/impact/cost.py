@@ -8,8 +8,8 @@ from collections.abc import Mapping, Sequence
 
 import numpy as np
 
-from ..domain.practice import Course, Courses
-from ..domain.telemetry import FloatArray
+from incident_commander.core.practice import Course, Courses
+from incident_commander.core.telemetry import FloatArray
 
 FAILED_REQUESTS = "failed requests"
 """The name of the flow that counts failed requests."""

@@ -9,11 +9,11 @@ from decimal import Decimal
 from pathlib import Path
 from typing import cast, get_args
 
-from ..domain.impact import ANY_SERVICE, Costs, Item, Price, Range
-from ..domain.settings import BadSettings
-from ..domain.spreadsheet import BadSheet, Column, Row, read_sheet
-from ..domain.spreadsheet.numbers import currency
-from ..domain.texts.toml_text import nearest
+from incident_commander.core.files.toml_text import nearest
+from incident_commander.core.impact import ANY_SERVICE, Costs, Item, Price, Range
+from incident_commander.core.settings import BadSettings
+from incident_commander.core.spreadsheet import BadSheet, Column, Row, read_sheet
+from incident_commander.core.spreadsheet.numbers import currency
 
 MOST_BYTES = 1024 * 1024
 MOST_PRICES = 2000

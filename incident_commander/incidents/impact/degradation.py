@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ..domain.telemetry import FloatArray, MetricSeries
+from incident_commander.core.telemetry import FloatArray, MetricSeries
 
 NOTICEABLE_SHARE = 0.01
 """An error rate above this value is never treated as normal for a service."""

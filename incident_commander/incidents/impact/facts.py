@@ -7,17 +7,18 @@ from typing import Literal, NamedTuple, cast
 
 from pydantic import TypeAdapter
 
-from ..domain.alert import URGENT
-from ..domain.base import Digest, IncidentId, JsonObject, RunId
-from ..domain.findings import Prediction, PredictionOutcome
-from ..domain.impact import Assessment, Costs, Range
-from ..domain.incident import FIX_PREFIX
-from ..domain.reason_codes import coded_reason
-from ..domain.record import Comparison
-from ..domain.times import is_response, seconds_between, start_of
-from ..domain.traits import traits_of
-from ..store.chain import Archived
-from ..store.milestones import Milestone, Scope
+from incident_commander.core.alert import URGENT
+from incident_commander.core.base import Digest, IncidentId, JsonObject, RunId
+from incident_commander.core.diagnosis.findings import Prediction, PredictionOutcome
+from incident_commander.core.impact import Assessment, Costs, Range
+from incident_commander.core.incident import FIX_PREFIX
+from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.record import Comparison
+from incident_commander.core.store.chain import Archived
+from incident_commander.core.store.repositories.milestones import Milestone, Scope
+from incident_commander.core.times import is_response, seconds_between, start_of
+from incident_commander.core.traits import traits_of
+
 from .model_facts import MODEL_FACT_EVENTS, ModelFacts
 
 Ending = Literal["outage", "no_outage", "merged", "aborted"]
@@ -48,13 +49,13 @@ class Facts:
     Attributes:
         counted_at: The wall-clock time at which the incident was opened. The incident is counted in the reporting
             periods that contain this time.
-        began_at: The start of the incident, as `domain/times.py` defines it.
+        began_at: The start of the incident, as `core/times.py` defines it.
         onset_known: False for a practice incident in which no fault was injected, and for a declared incident unless
             metrics show when it began. Such an incident has no time-to-detect figure.
         alerted_at: When the first alert began to fire.
         acknowledged_at: When a person first responded.
         was_unpaged: Whether trial mode withheld a page before that, so that the time to respond means nothing.
-        recovered_at: When the symptoms last ended, as `domain/times.py` defines it.
+        recovered_at: When the symptoms last ended, as `core/times.py` defines it.
         recovery_unknown: Whether a person ended an alert, or closed the incident while alerts were firing.
         measuring_since: The wall-clock time at which the incident ended, until its impact has been measured. The
             measurement can move the incident's start.

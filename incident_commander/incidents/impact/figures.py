@@ -1,6 +1,6 @@
 """Computes the metrics of a set of incidents. The pages, the API, /metrics, CloudWatch and reports all use them.
 
-`domain/times.py` defines the start and end of each duration.
+`core/times.py` defines the start and end of each duration.
 """
 
 from collections.abc import Iterable, Sequence
@@ -8,11 +8,12 @@ from datetime import datetime
 from decimal import Decimal
 from statistics import fmean
 
-from ..domain.impact import DEFAULT_SOURCE
-from ..domain.provenance import Figure, Provenance
-from ..domain.risk import RiskScore
-from ..domain.texts.wording import counted
-from ..domain.times import MEANINGS, TO_ACKNOWLEDGE, TO_DETECT, TO_RESOLVE, seconds_between
+from incident_commander.core.diagnosis.risk import RiskScore
+from incident_commander.core.impact import DEFAULT_SOURCE
+from incident_commander.core.provenance import Figure, Provenance
+from incident_commander.core.texts.wording import counted
+from incident_commander.core.times import MEANINGS, TO_ACKNOWLEDGE, TO_DETECT, TO_RESOLVE, seconds_between
+
 from .facts import Amounts, Bounds, Facts
 
 LIVE = Provenance(kind="live", source="local", reason="computed from the ledger's real incidents")

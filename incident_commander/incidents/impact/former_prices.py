@@ -2,10 +2,11 @@
 
 from dataclasses import replace
 
-from ..domain.base import ServiceName
-from ..domain.impact import Costs
-from ..domain.incident import Incident
-from ..domain.telemetry import Topology
+from incident_commander.core.base import ServiceName
+from incident_commander.core.impact import Costs
+from incident_commander.core.incident import Incident
+from incident_commander.core.telemetry import Topology
+
 from .impact import Outage
 
 

@@ -11,8 +11,8 @@ from datetime import datetime, timedelta
 import numpy as np
 import numpy.typing as npt
 
-from ..domain.alert import SEVERITIES, URGENT, Severity
-from ..domain.impact import (
+from incident_commander.core.alert import SEVERITIES, URGENT, Severity
+from incident_commander.core.impact import (
     ANY_SERVICE,
     BUSINESS,
     DEFAULT_SOURCE,
@@ -25,10 +25,11 @@ from ..domain.impact import (
     Range,
     ServiceImpact,
 )
-from ..domain.provenance import Provenance
-from ..domain.telemetry import FloatArray, MetricSeries, Window
-from ..domain.texts import wording as text
-from ..domain.texts.messages import some_of
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import FloatArray, MetricSeries, Window
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.messages import some_of
+
 from .degradation import NOTICEABLE_SHARE, Curve, curve_of, worst_of
 
 INDUSTRY_DEFAULT = Price(

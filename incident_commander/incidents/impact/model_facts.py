@@ -5,13 +5,14 @@ from datetime import datetime
 from decimal import Decimal
 from typing import NamedTuple
 
-from ..domain.event import EventKind
-from ..domain.labels import CauseLabel, StatedFault
-from ..domain.model_investigation import ModelInvestigation, Step
-from ..domain.model_proposals import proposal_of
-from ..domain.stated_faults import Review, concluded_faults, review_of
-from ..domain.usage import Usage
-from ..store.milestones import Milestone
+from incident_commander.core.diagnosis.labels import CauseLabel, StatedFault
+from incident_commander.core.diagnosis.stated_faults import Review, concluded_faults, review_of
+from incident_commander.core.event import EventKind
+from incident_commander.core.llm.investigation import ModelInvestigation, Step
+from incident_commander.core.llm.proposals import proposal_of
+from incident_commander.core.llm.usage import Usage
+from incident_commander.core.store.repositories.milestones import Milestone
+
 from .model_fixes import FixResult
 
 MODEL_FACT_EVENTS: tuple[EventKind, ...] = ("model.step", "model.finished", "cause.labelled")

@@ -5,12 +5,12 @@ from collections import defaultdict
 from collections.abc import Collection
 from typing import Literal
 
-from ..domain.approval_options import OPTION_EVENTS
-from ..domain.base import IncidentId
-from ..domain.event import Event, EventKind
-from ..domain.model_proposals import proposal_outcomes
-from ..domain.record import IncidentRecord
-from ..store import Unit
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.fixes.approval_options import OPTION_EVENTS
+from incident_commander.core.llm.proposals import proposal_outcomes
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Unit
 
 FixResult = Literal["held", "reopened", "failed"]
 """The result of an approved fix.

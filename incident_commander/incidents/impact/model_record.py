@@ -6,10 +6,11 @@ from decimal import Decimal
 from heapq import nlargest
 from typing import NamedTuple
 
-from ..domain.base import IncidentId, UtcDatetime, Value
-from ..domain.stated_faults import Review
-from ..domain.times import seconds_between
-from ..domain.usage import Usd
+from incident_commander.core.base import IncidentId, UtcDatetime, Value
+from incident_commander.core.diagnosis.stated_faults import Review
+from incident_commander.core.llm.usage import Usd
+from incident_commander.core.times import seconds_between
+
 from .facts import Facts
 from .model_facts import ModelKey, ModelWork
 from .model_fixes import FixResult

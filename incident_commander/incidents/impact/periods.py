@@ -3,7 +3,7 @@
 import re
 from datetime import UTC, datetime, time, timedelta
 
-from ..domain.base import UtcDatetime, Value
+from incident_commander.core.base import UtcDatetime, Value
 
 ALL = "all"
 EXAMPLES = "all, 7d, week, last-month, 2026-W47, 2026-11, 2026-Q4, 2026-11-23 or 2026-11-01..2026-11-15"

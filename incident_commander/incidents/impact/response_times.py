@@ -8,8 +8,8 @@ from pathlib import Path
 
 from pydantic import Field
 
-from ..domain.base import Value
-from ..domain.files.toml import load_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
 
 
 class Step(Value):

@@ -12,12 +12,13 @@ from itertools import islice
 from cachetools import LRUCache
 from pydantic import Field
 
-from ..domain.base import IncidentId, UtcDatetime, Value
-from ..domain.impact import Costs, Range
-from ..domain.provenance import Figure, Provenance
-from ..store import Database
-from ..store.milestones import Milestone
-from ..store.risks import score
+from incident_commander.core.base import IncidentId, UtcDatetime, Value
+from incident_commander.core.impact import Costs, Range
+from incident_commander.core.provenance import Figure, Provenance
+from incident_commander.core.store import Database
+from incident_commander.core.store.repositories.milestones import Milestone
+from incident_commander.core.store.repositories.risks import score
+
 from .facts import Amounts, Bounds, Facts, History
 from .figures import figures, money, risk_figures, total
 from .model_fixes import fix_results

@@ -5,7 +5,8 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 from math import ceil
 
-from ..domain.base import UtcDatetime, Value
+from incident_commander.core.base import UtcDatetime, Value
+
 from .facts import Amounts, Facts
 from .figures import figures
 from .periods import Period

@@ -10,11 +10,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 
-from ..domain.base import UtcDatetime, Value
-from ..domain.operator import WORLDS
-from ..domain.provenance import Provenance
-from ..domain.traits import World
-from ..domain.usage import UNPRICED, AiService, Cost, EndpointService, ReasoningTask, Usage, Usd
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.fixes.operator import WORLDS
+from incident_commander.core.llm.usage import UNPRICED, AiService, Cost, EndpointService, ReasoningTask, Usage, Usd
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.traits import World
 
 
 @dataclass(frozen=True, slots=True)

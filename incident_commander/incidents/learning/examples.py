@@ -2,14 +2,14 @@
 
 from collections.abc import Sequence
 
-from ...analysis.learning.fitting import Example
-from ...analysis.learning.local_weights import likeliest_rows
-from ...analysis.root_cause.evidence import Row
-from ...analysis.weights import shipped_weights
-from ...domain.base import Digest, IncidentId, ServiceName, Value
-from ...domain.findings import Diagnosis, FaultKind
-from ...domain.labels import CauseLabel
-from ...store import Unit
+from incident_commander.core.base import Digest, IncidentId, ServiceName, Value
+from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind
+from incident_commander.core.diagnosis.labels import CauseLabel
+from incident_commander.core.store import Unit
+from incident_commander.diagnosis.learning.fitting import Example
+from incident_commander.diagnosis.learning.local_weights import likeliest_rows
+from incident_commander.diagnosis.root_cause.evidence import Row
+from incident_commander.diagnosis.weights import shipped_weights
 
 
 class StoredRow(Value):

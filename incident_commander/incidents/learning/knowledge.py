@@ -7,13 +7,14 @@ from typing import TypeVar
 
 from pydantic import JsonValue, TypeAdapter
 
-from ..agents.article import article
-from ..domain.base import IncidentId, Value
-from ..domain.event import Event
-from ..domain.traits import World
-from ..reasoning.masking import Masks
-from ..reasoning.setup.parts import Document
-from ..store import Database
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.event import Event
+from incident_commander.core.store import Database
+from incident_commander.core.traits import World
+from incident_commander.llm.masking import Masks
+from incident_commander.llm.setup.parts import Document
+
+from ..postmortem.article import article
 from .memory import said_of
 
 V = TypeVar("V", bound=Value)

@@ -2,13 +2,14 @@
 
 from collections.abc import Iterable, Sequence
 
-from ...domain.base import IncidentId, JsonObject, utc_now
-from ...domain.event import INSTALLATION, Event, EventKind
-from ...domain.labels import CauseLabel, StatedFault
-from ...domain.record import IncidentRecord
-from ...domain.texts.model_texts import UNNAMED
-from ...store import Unit
-from ...store.manual_changes import append
+from incident_commander.core.base import IncidentId, JsonObject, utc_now
+from incident_commander.core.diagnosis.labels import CauseLabel, StatedFault
+from incident_commander.core.event import INSTALLATION, Event, EventKind
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Unit
+from incident_commander.core.store.manual_changes import append
+from incident_commander.core.texts.model_texts import UNNAMED
+
 from .examples import StoredRows, keep_example, rows_of
 
 MOST_LABELS = 200

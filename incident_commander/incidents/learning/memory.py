@@ -8,16 +8,11 @@ import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 
-from ..analysis.learning import similar_incidents as recollection
-from ..analysis.learning.track_record import Calibration, Pattern, Reliability, calibration, patterns, reliabilities
-from ..domain.alert import Alert
-from ..domain.base import IncidentId, RunId, Value
-from ..domain.concealment import conceal_memory
-from ..domain.event import INSTALLATION, EventKind, NewEvent
-from ..domain.findings import Diagnosis, Hypothesis
-from ..domain.labels import CauseLabel
-from ..domain.log_access import limit_logs_to
-from ..domain.memory import (
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import IncidentId, RunId, Value
+from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
+from incident_commander.core.diagnosis.labels import CauseLabel
+from incident_commander.core.diagnosis.memory import (
     NOTHING_RECALLED,
     Cause,
     Correction,
@@ -31,20 +26,33 @@ from ..domain.memory import (
     Similar,
     Tried,
 )
-from ..domain.operator import WORLDS
-from ..domain.plan import Plan
-from ..domain.ports import MemoryPort
-from ..domain.reasoning import Outcome
-from ..domain.record import IncidentRecord
-from ..domain.stated_faults import stated_faults
-from ..domain.texts import wording as text
-from ..domain.texts.missing_data import missing_data
-from ..domain.texts.titles import capitalised_title
-from ..domain.traits import World, traits_of
-from ..store import Database, Unit
-from ..store.manual_changes import append
-from .former_names import former_symptoms, successors_in, under_present_names
-from .learning.labels import label_cause, withdraw_label
+from incident_commander.core.diagnosis.stated_faults import stated_faults
+from incident_commander.core.event import INSTALLATION, EventKind, NewEvent
+from incident_commander.core.fixes.operator import WORLDS
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.llm.requests import Outcome
+from incident_commander.core.ports import MemoryPort
+from incident_commander.core.privacy.concealment import conceal_memory
+from incident_commander.core.privacy.log_access import limit_logs_to
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.manual_changes import append
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.titles import capitalised_title
+from incident_commander.core.traits import World, traits_of
+from incident_commander.diagnosis.learning import similar_incidents as recollection
+from incident_commander.diagnosis.learning.track_record import (
+    Calibration,
+    Pattern,
+    Reliability,
+    calibration,
+    patterns,
+    reliabilities,
+)
+
+from ..collecting.former_names import former_symptoms, successors_in, under_present_names
+from .labels import label_cause, withdraw_label
 
 MOST = 1000
 """The maximum number of incidents in memory. The newest ones are used."""

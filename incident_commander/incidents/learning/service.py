@@ -8,20 +8,21 @@ the new default weights.
 import asyncio
 from collections.abc import Sequence
 
-from ...analysis.learning.fitting import Example
-from ...analysis.learning.local_weights import learn_weights, taught_rules
-from ...analysis.weights import rule_description, shipped_weights
-from ...domain.base import IncidentId, ServiceName
-from ...domain.event import INSTALLATION, EventKind
-from ...domain.labels import CauseLabel, LearnedWeight, LocalWeights
-from ...domain.memory import Cause
-from ...domain.record import IncidentRecord
-from ...domain.stated_faults import concluded_faults, diagnosed_fault, stated_faults
-from ...store import Database, Unit
-from ...store.manual_changes import NotPossible, append
-from ..memory import index_again
+from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.diagnosis.labels import CauseLabel, LearnedWeight, LocalWeights
+from incident_commander.core.diagnosis.memory import Cause
+from incident_commander.core.diagnosis.stated_faults import concluded_faults, diagnosed_fault, stated_faults
+from incident_commander.core.event import INSTALLATION, EventKind
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.diagnosis.learning.fitting import Example
+from incident_commander.diagnosis.learning.local_weights import learn_weights, taught_rules
+from incident_commander.diagnosis.weights import rule_description, shipped_weights
+
 from .examples import example_of, keep_example
 from .labels import LABEL_EVENTS, MOST_LABELS, label_cause, teaching_labels, withdraw_label
+from .memory import index_again
 
 _FINDINGS: tuple[EventKind, ...] = ("diagnosis.made", "model.finished", "incident.status_changed")
 """The kinds of event that determine which diagnosis, and which conclusion of a model, are the current ones."""

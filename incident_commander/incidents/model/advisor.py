@@ -10,13 +10,12 @@ from dataclasses import replace
 from functools import reduce, wraps
 from typing import TYPE_CHECKING, ParamSpec
 
-from ..agents.case import Case
-from ..domain.base import ServiceName
-from ..domain.event import Update
-from ..domain.findings import Diagnosis, Evidence, Hypothesis
-from ..domain.incident import Incident
-from ..domain.model_text import DRAFTED_BY
-from ..domain.reasoning import (
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, Hypothesis
+from incident_commander.core.event import Update
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.model_text import DRAFTED_BY
+from incident_commander.core.llm.requests import (
     AiAnswers,
     Analysis,
     Answered,
@@ -27,10 +26,11 @@ from ..domain.reasoning import (
     Situation,
     Suspicion,
 )
-from ..domain.texts import wording as text
+from incident_commander.core.texts import wording as text
+from incident_commander.fixes.agents.case import Case
 
 if TYPE_CHECKING:
-    from ..reasoning.ai_services import AiServices
+    from incident_commander.llm.ai_services import AiServices
 
 log = logging.getLogger(__name__)
 

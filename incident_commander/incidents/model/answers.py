@@ -8,23 +8,24 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ..agents.case import Case
-from ..domain.base import ServiceName
-from ..domain.incident import Incident
-from ..domain.ports import Environment, Environments
-from ..domain.questions import Inquiry, ModelReply
-from ..domain.reasoning import Asked
-from ..domain.record import IncidentRecord
-from ..reasoning.investigation.answering import Answerer
-from ..reasoning.investigation.aws.lookups import LookupLog
-from ..reasoning.investigation.conversation import Allowance
-from ..telemetry.sources import Sources, connected
+from incident_commander.core.base import ServiceName
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.questions import Inquiry, ModelReply
+from incident_commander.core.llm.requests import Asked
+from incident_commander.core.ports import Environment, Environments
+from incident_commander.core.record import IncidentRecord
+from incident_commander.fixes.agents.case import Case
+from incident_commander.llm.investigation.answering import Answerer
+from incident_commander.llm.investigation.conversation import Allowance
+from incident_commander.platforms.aws.tools.lookups import LookupLog
+from incident_commander.telemetry.sources import Sources, connected
+
 from .aws_lookups import keep_lookup
-from .incident_tools import case_overview, tools_for
-from .model_investigations import ModelInvestigations, screened
+from .investigations import ModelInvestigations, screened
+from .tools import case_overview, tools_for
 
 if TYPE_CHECKING:
-    from .stages import Stages
+    from ..stages import Stages
 
 MOST_AT_ONCE = 3
 """The maximum number of questions that a model answers concurrently in one process."""

@@ -1,8 +1,8 @@
 """Stores what a model has looked up in AWS with its incident, so that an exported case can answer the same calls."""
 
-from ..domain.aws_lookups.results import AwsLookup
-from ..domain.base import IncidentId, Value
-from ..store import Database, Unit
+from incident_commander.core.aws.lookups.results import AwsLookup
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.store import Database, Unit
 
 MAX_STORED_LOOKUPS = 90
 """The number of results that an incident keeps, newest first. This covers three investigations with many calls."""

@@ -3,16 +3,16 @@
 from collections.abc import Iterator
 from itertools import pairwise
 
-from ..analysis.call_graph import call_graph
-from ..domain.approval_options import agents_option
-from ..domain.attempts import attempts
-from ..domain.base import ServiceName
-from ..domain.event import Event
-from ..domain.incident import TEST_SOURCE
-from ..domain.model_investigation import ModelInvestigation
-from ..domain.record import IncidentRecord
-from ..domain.telemetry import Observations
-from ..domain.texts import wording as text
+from incident_commander.core.base import ServiceName
+from incident_commander.core.event import Event
+from incident_commander.core.fixes.approval_options import agents_option
+from incident_commander.core.fixes.attempts import attempts
+from incident_commander.core.incident import TEST_SOURCE
+from incident_commander.core.llm.investigation import ModelInvestigation
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Observations
+from incident_commander.core.texts import wording as text
+from incident_commander.diagnosis.call_graph import call_graph
 
 MOST_UNREQUESTED = 3
 """The number of automatic investigations after which a new suspect or an undecided answer starts no further one.

@@ -10,31 +10,32 @@ from functools import partial
 from itertools import count
 from typing import TYPE_CHECKING
 
-from ..actions.catalogue import Catalogue
-from ..agents.case import Case
-from ..agents.model_fixes import possible_fixes
-from ..domain.base import IncidentId, JsonObject
-from ..domain.event import EventKind, NewEvent
-from ..domain.findings import Diagnosis
-from ..domain.incident import Incident
-from ..domain.model_investigation import ModelInvestigation, Step, SuggestedCause
-from ..domain.ports import Clock, Environment
-from ..domain.possible_fixes import PossibleFixes
-from ..domain.reasoning import Asked
-from ..domain.record import IncidentRecord
-from ..domain.usage import Usage
-from ..store import Database
-from ..store.upkeep.outage import despite_outages
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.event import EventKind, NewEvent
+from incident_commander.core.fixes.possible_fixes import PossibleFixes
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.investigation import ModelInvestigation, Step, SuggestedCause
+from incident_commander.core.llm.requests import Asked
+from incident_commander.core.llm.usage import Usage
+from incident_commander.core.ports import Clock, Environment
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.core.store.upkeep.outage import despite_outages
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.catalogue import Catalogue
+from incident_commander.fixes.from_model import possible_fixes
+
+from ..proposals.examination import examined
+from ..stage_context import load_record
+from ..workers import Workers
 from .aws_lookups import keep_lookup
-from .model_follow_up import conversation_so_far, developments, explained_services
+from .follow_up import conversation_so_far, developments, explained_services
 from .possible_fixes import as_listed, runnable
-from .proposals.examination import examined
-from .stage_context import load_record
-from .workers import Workers
 
 if TYPE_CHECKING:
-    from ..reasoning.investigation.investigator import Investigator
-    from ..reasoning.ports import Guard
+    from incident_commander.llm.investigation.investigator import Investigator
+    from incident_commander.llm.ports import Guard
 
 _MOST_LEADING = 3
 
@@ -72,10 +73,11 @@ class ModelInvestigations:
 
         If something has happened since the model's last conclusion, or `news` says so, its conversation is continued.
         """
-        from ..reasoning.investigation.aws.lookups import LookupLog
-        from ..reasoning.investigation.investigator import compared
-        from ..reasoning.investigation.transcript import answered_question
-        from .incident_tools import case_overview, tools_for
+        from incident_commander.llm.investigation.investigator import compared
+        from incident_commander.llm.investigation.transcript import answered_question
+        from incident_commander.platforms.aws.tools.lookups import LookupLog
+
+        from .tools import case_overview, tools_for
 
         asked = Asked("diagnosis", record.incident.id, practice=record.incident.traits.simulated)
         guard_usage: list[Usage] = []

@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass
 
-from .ai_advisor import AiAdvisor
-from .model_investigations import ModelInvestigations
+from .advisor import AiAdvisor
+from .investigations import ModelInvestigations
 
 
 @dataclass(slots=True)

@@ -2,13 +2,13 @@
 
 from collections.abc import Iterator
 
-from ..actions.former_targets import plan_as_listed
-from ..domain.incident import Incident
-from ..domain.plan import Action, ApprovalAnswer, Receipt, is_same_fix
-from ..domain.ports import Environment
-from ..domain.possible_fixes import PossibleFix, PossibleFixes
-from ..domain.record import IncidentRecord
-from ..domain.telemetry import Topology
+from incident_commander.core.fixes.plan import Action, ApprovalAnswer, Receipt, is_same_fix
+from incident_commander.core.fixes.possible_fixes import PossibleFix, PossibleFixes
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import Environment
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Topology
+from incident_commander.fixes.policy.former_targets import plan_as_listed
 
 
 def as_listed(

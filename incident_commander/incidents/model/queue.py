@@ -5,14 +5,15 @@ import logging
 from collections.abc import Awaitable, Callable
 from datetime import datetime
 
-from ..agents.case import Case
-from ..domain.alert import SEVERITIES
-from ..domain.base import IncidentId
-from ..domain.ports import Environment, Environments
-from ..domain.record import IncidentRecord
-from .model_follow_up import NEW_EVIDENCE, awaiting_evidence, is_wanted
-from .model_investigations import ModelInvestigations
-from .stage_context import load_record
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.base import IncidentId
+from incident_commander.core.ports import Environment, Environments
+from incident_commander.core.record import IncidentRecord
+from incident_commander.fixes.agents.case import Case
+
+from ..stage_context import load_record
+from .follow_up import NEW_EVIDENCE, awaiting_evidence, is_wanted
+from .investigations import ModelInvestigations
 
 LOOK_SECONDS = 0.5
 

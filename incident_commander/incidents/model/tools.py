@@ -3,20 +3,21 @@
 from collections.abc import Collection
 from datetime import datetime
 
-from ..agents.case import Case
-from ..agents.diagnosis import alerting_since
-from ..domain.aws_lookups.ports import OffersLookups
-from ..domain.base import ServiceName
-from ..domain.ports import Environment
-from ..ingest.identity import identify
-from ..reasoning.investigation.aws.lookups import LiveLookups, LookupLog, RecordedLookups
-from ..reasoning.investigation.aws.tools import aws_tools
-from ..reasoning.investigation.overview import Overview, overview_of
-from ..reasoning.investigation.query_tool import query_tool
-from ..reasoning.investigation.source_queries import QueryBudget
-from ..reasoning.investigation.telemetry_tools import telemetry_tools
-from ..reasoning.investigation.tools import Tool
-from .account_state import accounts_of
+from incident_commander.alerts.naming.identity import identify
+from incident_commander.core.aws.lookups.ports import OffersLookups
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import Environment
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.diagnosis import alerting_since
+from incident_commander.llm.investigation.briefing.overview import Overview, overview_of
+from incident_commander.llm.investigation.query_tool import query_tool
+from incident_commander.llm.investigation.source_queries import QueryBudget
+from incident_commander.llm.investigation.telemetry_tools import telemetry_tools
+from incident_commander.llm.investigation.tools import Tool
+from incident_commander.platforms.aws.tools.lookups import LiveLookups, LookupLog, RecordedLookups
+from incident_commander.platforms.aws.tools.tools import aws_tools
+
+from ..collecting.account_state import accounts_of
 from .wider_telemetry import Screen, WiderTelemetry
 
 

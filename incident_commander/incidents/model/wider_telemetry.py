@@ -9,16 +9,27 @@ from typing import TypeVar
 
 import numpy as np
 
-from ..agents.case import Case
-from ..domain.base import ServiceName
-from ..domain.ports import Environment, read_or
-from ..domain.telemetry import Details, Gap, LogRecord, LogSearch, MetricSeries, Observations, Signal, Window, as_sample
-from ..domain.texts.stored_reasons import lacks_source
-from ..ingest.stages import changes_for
-from ..reasoning.investigation.source_queries import MAX_QUERIED_ITEMS
-from ..telemetry.hosts.same_lines import without_copies
-from ..telemetry.unconfigured import NoTelemetry
-from .details import read_details, suspect_named
+from incident_commander.alerts.naming.stages import changes_for
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import Environment, read_or
+from incident_commander.core.telemetry import (
+    Details,
+    Gap,
+    LogRecord,
+    LogSearch,
+    MetricSeries,
+    Observations,
+    Signal,
+    Window,
+    as_sample,
+)
+from incident_commander.core.texts.stored_reasons import lacks_source
+from incident_commander.fixes.agents.case import Case
+from incident_commander.llm.investigation.source_queries import MAX_QUERIED_ITEMS
+from incident_commander.platforms.hosts.telemetry.same_lines import without_copies
+from incident_commander.telemetry.unconfigured import NoTelemetry
+
+from ..collecting.details import read_details, suspect_named
 
 T = TypeVar("T")
 Screen = Callable[[Case], Awaitable[Case]]

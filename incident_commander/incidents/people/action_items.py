@@ -8,14 +8,14 @@ from datetime import UTC, datetime, timedelta
 
 from pydantic import Field
 
-from ...domain.base import IncidentId, JsonObject, Value
-from ...domain.event import Event, EventKind
-from ...domain.record import IncidentRecord
-from ...domain.texts.wording import one_line
-from ...paging.channels.trackers import WEB_ADDRESS, NewIssue, Tracker, TrackerError, TrackerRefused
-from ...paging.incident_text import page_of
-from ...store import Database, Unit
-from ...store.manual_changes import NotPossible, append, real
+from incident_commander.core.base import IncidentId, JsonObject, Value
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.manual_changes import NotPossible, append, real
+from incident_commander.core.texts.wording import one_line
+from incident_commander.oncall.channels.trackers import WEB_ADDRESS, NewIssue, Tracker, TrackerError, TrackerRefused
+from incident_commander.oncall.incident_text import page_of
 
 LONGEST_TEXT = 2000
 LONGEST_TITLE = 200

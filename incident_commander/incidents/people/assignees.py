@@ -3,8 +3,8 @@
 from collections.abc import Callable, Iterable
 from difflib import get_close_matches
 
-from ...domain.base import IncidentId
-from ...store import Database
+from incident_commander.core.base import IncidentId
+from incident_commander.core.store import Database
 
 
 class UnknownPerson(ValueError):

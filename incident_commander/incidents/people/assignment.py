@@ -5,18 +5,19 @@ An acknowledgement stops the escalation of the alerts that the person saw. A han
 
 from collections.abc import Sequence
 
-from ..domain.base import IncidentId, JsonObject
-from ..domain.event import PAGER, Event, EventKind, NewEvent
-from ..domain.incident import Incident
-from ..domain.reason_codes import CodedReason
-from ..paging.decisions.histories import standing
-from ..paging.decisions.teams import WHOLE_INCIDENT, Responder, Share, scope_of_all, share_of
-from ..paging.routes.routing import Routing
-from ..paging.silences import active_silences
-from ..store import Database, Unit
-from ..store.manual_changes import NotPossible, unfinished
-from ..store.responders import record_request, requests_of
-from .people.assignees import UnknownPerson
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.event import PAGER, Event, EventKind, NewEvent
+from incident_commander.core.incident import Incident
+from incident_commander.core.reason_codes import CodedReason
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.manual_changes import NotPossible, unfinished
+from incident_commander.core.store.responders import record_request, requests_of
+from incident_commander.oncall.decisions.histories import standing
+from incident_commander.oncall.decisions.teams import WHOLE_INCIDENT, Responder, Share, scope_of_all, share_of
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.silences import active_silences
+
+from .assignees import UnknownPerson
 
 _CHANGES: tuple[EventKind, ...] = ("alert.grouped", "alert.resent", "incident.edited", "incident.status_changed")
 """The kinds of events that count as a change to an incident.

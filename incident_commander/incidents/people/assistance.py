@@ -9,16 +9,17 @@ from collections.abc import Callable
 from functools import partial
 from typing import TypeVar
 
-from ...agents import diagnosis
-from ...agents.case import Case
-from ...domain.base import IncidentId
-from ...domain.findings import Diagnosis
-from ...domain.plan import Action
-from ...domain.ports import Policy
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...store.manual_changes import append, unfinished
-from ...telemetry.sources import Sources, connected
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.ports import Policy
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store.manual_changes import append, unfinished
+from incident_commander.core.texts import wording as text
+from incident_commander.fixes.agents import diagnosis
+from incident_commander.fixes.agents.case import Case
+from incident_commander.telemetry.sources import Sources, connected
+
 from ..stages import Stages
 
 T = TypeVar("T")

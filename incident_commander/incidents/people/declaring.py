@@ -4,14 +4,14 @@ from typing import Annotated, Literal
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, StringConstraints
 
-from ..access.form_fields import filled, plain_text, single_line
-from ..domain.alert import Severity
-from ..ingest import AlertOutcome, Intake
-from ..ingest.declared import declared_alert
-from ..paging.decisions.outlook import outlook_in
-from ..paging.routes.routing import Routing
-from ..store import Database
-from ..store.manual_changes import NotPossible
+from incident_commander.alerts import AlertOutcome, Intake
+from incident_commander.alerts.declared import declared_alert
+from incident_commander.core.access.form_fields import filled, plain_text, single_line
+from incident_commander.core.alert import Severity
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.oncall.decisions.outlook import outlook_in
+from incident_commander.oncall.routes.routing import Routing
 
 MAX_TITLE_CHARACTERS = 150
 MAX_SERVICE_CHARACTERS = 100

@@ -1,10 +1,11 @@
 """Adds notes to incidents and edits real incidents. Each function raises UnknownIncident or NotPossible."""
 
-from ...domain.base import IncidentId
-from ...domain.record import IncidentRecord
-from ...paging.decisions.entitlement import Entitlement
-from ...store import Database
-from ...store.manual_changes import NotPossible, append, real, unfinished
+from incident_commander.core.base import IncidentId
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import NotPossible, append, real, unfinished
+from incident_commander.oncall.decisions.entitlement import Entitlement
+
 from .requests import EditAsked, NoteAsked, PostmortemAsked, SnoozeAsked
 from .versions import POSTMORTEM, PUBLIC_POSTMORTEM, save_version
 

@@ -4,14 +4,15 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import get_args
 
-from ...agents.case import Case
-from ...domain.base import IncidentId, ServiceName
-from ...domain.findings import Evidence, FaultKind
-from ...domain.manual import Hint
-from ...domain.memory import Cause, Witness
-from ...domain.provenance import Provenance
-from ...store import Database
-from ...store.manual_changes import append, unfinished
+from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.diagnosis.findings import Evidence, FaultKind
+from incident_commander.core.diagnosis.memory import Cause, Witness
+from incident_commander.core.fixes.manual import Hint
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import append, unfinished
+from incident_commander.fixes.agents.case import Case
+
 from .requests import HintAsked
 
 _WEIGHTS = {"look_at": 2.0, "rule_out": -8.0}

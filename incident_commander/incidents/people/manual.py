@@ -3,15 +3,15 @@
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 
-from ..domain.base import IncidentId, JsonObject
-from ..domain.incident import SILENCE_AFTER_CLOSE, Incident
-from ..domain.manual import CLOSED_BY, Closure
-from ..domain.plan import ApprovalAnswer
-from ..domain.reason_codes import CodedReason
-from ..domain.texts import wording as text
-from ..ingest.closing import end_alerts
-from ..store import Database
-from ..store.manual_changes import NotPossible, append, real, unfinished
+from incident_commander.alerts.grouping.closing import end_alerts
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.fixes.manual import CLOSED_BY, Closure
+from incident_commander.core.fixes.plan import ApprovalAnswer
+from incident_commander.core.incident import SILENCE_AFTER_CLOSE, Incident
+from incident_commander.core.reason_codes import CodedReason
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import NotPossible, append, real, unfinished
+from incident_commander.core.texts import wording as text
 
 __all__ = ["CLOSED_BY", "ManualControl", "NotPossible"]
 

@@ -6,27 +6,28 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import get_args
 
-from ...actions.authority import missing_approval
-from ...actions.catalogue import ActionSpec, Catalogue
-from ...actions.former_targets import is_listed
-from ...actions.gate import Gate
-from ...agents.cures import defects_seen
-from ...agents.hosts.plans import HostPlanner
-from ...agents.verification import checks_for_order
-from ...domain.base import Digest, IncidentId, ServiceName
-from ...domain.hosts import HostAction
-from ...domain.incident import Incident
-from ...domain.manual import Order
-from ...domain.plan import Action, ApprovalAnswer, Authorisation, Check, Plan
-from ...domain.ports import Environment, Environments
-from ...domain.record import IncidentRecord
-from ...domain.telemetry import Observations
-from ...domain.texts import wording as text
-from ...domain.texts.unseen_changes import find_unseen_warnings
-from ...store import Database, Unit
-from ...store.manual_changes import NotPossible, append, unfinished
-from ..authorisation import policy_refusal
-from ..observe import observe, wave_began
+from incident_commander.core.base import Digest, IncidentId, ServiceName
+from incident_commander.core.fixes.manual import Order
+from incident_commander.core.fixes.plan import Action, ApprovalAnswer, Authorisation, Check, Plan
+from incident_commander.core.hosts import HostAction
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import Environment, Environments
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.manual_changes import NotPossible, append, unfinished
+from incident_commander.core.telemetry import Observations
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.unseen_changes import find_unseen_warnings
+from incident_commander.fixes.agents.cures import defects_seen
+from incident_commander.fixes.catalogue import ActionSpec, Catalogue
+from incident_commander.fixes.policy.authority import missing_approval
+from incident_commander.fixes.policy.former_targets import is_listed
+from incident_commander.fixes.policy.gate import Gate
+from incident_commander.fixes.verification import checks_for_order
+from incident_commander.platforms.hosts.actions.plans import HostPlanner
+
+from ..collecting.observe import observe, wave_began
+from ..fixing.authorisation import policy_refusal
 from .requests import OrderAsked
 
 ORDER_LIFE = timedelta(minutes=10)

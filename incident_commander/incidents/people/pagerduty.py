@@ -8,17 +8,18 @@ from datetime import datetime
 
 from pydantic import BaseModel, Field, JsonValue, SecretStr
 
-from ...domain.base import IncidentId, UtcDatetime
-from ...domain.event import Event
-from ...domain.reason_codes import coded_reason
-from ...domain.record import reopens
-from ...domain.texts.wording import one_line
-from ...paging.decisions.teams import Responder, share_of
-from ...paging.routes.routing import Routing
-from ...store import Database
-from ...store.manual_changes import NotPossible
-from ..assignment import release, take
-from ..manual import ManualControl
+from incident_commander.core.base import IncidentId, UtcDatetime
+from incident_commander.core.event import Event
+from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.record import reopens
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.texts.wording import one_line
+from incident_commander.oncall.decisions.teams import Responder, share_of
+from incident_commander.oncall.routes.routing import Routing
+
+from .assignment import release, take
+from .manual import ManualControl
 
 ACKNOWLEDGED = "acknowledged in PagerDuty"
 UNACKNOWLEDGED = "no longer acknowledged in PagerDuty"

@@ -7,19 +7,19 @@ from datetime import UTC, datetime
 
 from pydantic import TypeAdapter
 
-from ...access import Operator, Unauthenticated
-from ...access.attempts import ClientLimit
-from ...access.identity import Identity
-from ...access.rights import Forbidden, Right, Rights, lowest_role
-from ...access.rules import Rule
-from ...domain.base import Digest, IncidentId
-from ...domain.incident import Incident
-from ...domain.manual import silenced_service
-from ...domain.matchers import Matchers
-from ...domain.record import IncidentRecord
-from ...paging.silences import silences
-from ...store import Unit, UnknownIncident
-from ...store.risks import open_risk
+from incident_commander.core.access import Operator, Unauthenticated
+from incident_commander.core.access.attempts import ClientLimit
+from incident_commander.core.access.identity import Identity
+from incident_commander.core.access.rights import Forbidden, Right, Rights, lowest_role
+from incident_commander.core.access.rules import Rule
+from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.fixes.manual import silenced_service
+from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.matchers import Matchers
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Unit, UnknownIncident
+from incident_commander.core.store.repositories.risks import open_risk
+from incident_commander.oncall.silences import silences
 
 RUNS_BURST, RUNS_SECONDS = 30, 10
 """The rate limit for a client's simulated runs: the burst size, and the seconds between runs after the burst."""

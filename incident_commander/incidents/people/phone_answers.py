@@ -3,23 +3,31 @@
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from ...domain.phone_numbers import is_same_number
-from ...domain.texts.messages import some_of
-from ...paging.channels.twilio import ACKNOWLEDGE_KEY, ESCALATE_KEY, TwilioAccount, TwilioLine, address_key, find_number
-from ...paging.channels.twilio_errors import DeliveryReport
-from ...paging.decisions.histories import paging_inputs
-from ...paging.incident_text import page_of
-from ...paging.replies.judging import AnsweredIncident, NotApplied
-from ...paging.replies.mistakes import Mistakes
-from ...paging.replies.outcomes import with_report
-from ...paging.replies.reading import Subscription, read_reply, read_subscription
-from ...paging.replies.sent_pages import Answer, PagedIncident, SentPage, read_time_key
-from ...paging.service import Notifications
-from ...paging.tested_addresses import LastTest, record_channel_test
-from ...store import Database, Unit, UnknownIncident
-from ...store.manual_changes import NotPossible, append
-from ...store.trial_mode import active_trial_mode
-from ..assignment import take_in
+from incident_commander.core.oncall.phone_numbers import is_same_number
+from incident_commander.core.store import Database, Unit, UnknownIncident
+from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+from incident_commander.core.texts.messages import some_of
+from incident_commander.oncall.channels.twilio import (
+    ACKNOWLEDGE_KEY,
+    ESCALATE_KEY,
+    TwilioAccount,
+    TwilioLine,
+    address_key,
+    find_number,
+)
+from incident_commander.oncall.channels.twilio_errors import DeliveryReport
+from incident_commander.oncall.decisions.histories import paging_inputs
+from incident_commander.oncall.incident_text import page_of
+from incident_commander.oncall.replies.judging import AnsweredIncident, NotApplied
+from incident_commander.oncall.replies.mistakes import Mistakes
+from incident_commander.oncall.replies.outcomes import with_report
+from incident_commander.oncall.replies.parsing import Subscription, read_reply, read_subscription
+from incident_commander.oncall.replies.sent_pages import Answer, PagedIncident, SentPage, read_time_key
+from incident_commander.oncall.service import Notifications
+from incident_commander.oncall.tested_addresses import LastTest, record_channel_test
+
+from .assignment import take_in
 
 _KEYS: dict[str, Answer] = {ACKNOWLEDGE_KEY: "acknowledge", ESCALATE_KEY: "escalate"}
 _MAX_NAMES = 3

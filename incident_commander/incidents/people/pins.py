@@ -2,13 +2,13 @@
 
 from collections.abc import Collection
 
-from ...domain.base import IncidentId
-from ...domain.event import INSTALLATION, EventKind
-from ...domain.pins import Pin
-from ...domain.telemetry_summary import TelemetrySummary
-from ...store import Database, Unit
-from ...store.manual_changes import NotPossible, append
-from ...store.pins import load_pins, save_pins
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.pins import Pin
+from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
+from incident_commander.core.event import INSTALLATION, EventKind
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.core.store.repositories.pins import load_pins, save_pins
 
 MAX_PINS = 30
 """The number of items that can be pinned to one incident. They fill about three pages of a postmortem."""

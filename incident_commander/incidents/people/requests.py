@@ -4,11 +4,11 @@ from typing import Annotated, Self
 
 from pydantic import AfterValidator, Field, StringConstraints, model_validator
 
-from ...access.form_fields import Ahead, Line, Name, Reason, filled, plain_text
-from ...domain.alert import Severity
-from ...domain.base import Value
-from ...domain.manual import HintKind
-from ...domain.plan import ActionName, Argument
+from incident_commander.core.access.form_fields import Ahead, Line, Name, Reason, filled, plain_text
+from incident_commander.core.alert import Severity
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.manual import HintKind
+from incident_commander.core.fixes.plan import ActionName, Argument
 
 LONGEST_NOTE, LONGEST_POSTMORTEM = 4000, 200_000
 

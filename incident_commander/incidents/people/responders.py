@@ -6,15 +6,16 @@ from difflib import get_close_matches
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from ..access.form_fields import Line, Name
-from ..domain.base import IncidentId
-from ..domain.responders import ResponderRequest
-from ..domain.texts.messages import some_of
-from ..paging.routes.routing import Recipient, Routing
-from ..store import Database
-from ..store.manual_changes import NotPossible, unfinished
-from ..store.responders import record_request, requests_of
-from .people.assignees import UnknownPerson
+from incident_commander.core.access.form_fields import Line, Name
+from incident_commander.core.base import IncidentId
+from incident_commander.core.oncall.responders import ResponderRequest
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import NotPossible, unfinished
+from incident_commander.core.store.responders import record_request, requests_of
+from incident_commander.core.texts.messages import some_of
+from incident_commander.oncall.routes.routing import Recipient, Routing
+
+from .assignees import UnknownPerson
 
 MAX_REQUESTS = 50
 """The maximum number of requests for one incident."""

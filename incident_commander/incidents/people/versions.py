@@ -2,10 +2,11 @@
 
 from collections.abc import Iterable, Sequence
 
-from ...domain.base import IncidentId, UtcDatetime, Value
-from ...domain.event import INSTALLATION, Event
-from ...store import Unit
-from ...store.manual_changes import NotPossible, append
+from incident_commander.core.base import IncidentId, UtcDatetime, Value
+from incident_commander.core.event import INSTALLATION, Event
+from incident_commander.core.store import Unit
+from incident_commander.core.store.manual_changes import NotPossible, append
+
 from .requests import PostmortemAsked
 
 POSTMORTEM = "postmortem"

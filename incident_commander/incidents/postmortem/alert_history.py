@@ -5,9 +5,9 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import NamedTuple
 
-from ..domain.event import Event
-from ..domain.record import IncidentRecord
-from ..domain.texts.wording import listed, one_line
+from incident_commander.core.event import Event
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts.wording import listed, one_line
 
 
 class Firing(NamedTuple):

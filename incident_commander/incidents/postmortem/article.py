@@ -2,16 +2,17 @@
 
 from collections.abc import Sequence
 
-from ..analysis.learning.similar_incidents import symptoms_of
-from ..domain.alert import Alert
-from ..domain.event import Event
-from ..domain.incident import Incident
-from ..domain.memory import Correction
-from ..domain.record import IncidentRecord
-from ..domain.times import incident_times
-from .event_text import event_text
-from .event_text.words import fault_words
-from .postmortem import confidentiality, follow_ups, plain, root_cause, what_fixed_it
+from incident_commander.core.alert import Alert
+from incident_commander.core.diagnosis.memory import Correction
+from incident_commander.core.event import Event
+from incident_commander.core.incident import Incident
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.times import incident_times
+from incident_commander.diagnosis.learning.similar_incidents import symptoms_of
+
+from ..event_text import event_text
+from ..event_text.words import fault_words
+from . import confidentiality, follow_ups, plain, root_cause, what_fixed_it
 
 
 def article(

@@ -3,13 +3,19 @@
 import re
 from collections.abc import Iterator
 
-from ...domain.findings import Defect, Diagnosis, Evidence, Hypothesis
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import changed_text, evidence_statement, finding_statement, has_finding, place_text
-from ...domain.texts.fault_texts import hypothesis_phrase
-from ...domain.texts.missing_data import missing_data
-from ...domain.texts.model_texts import (
+from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Evidence, Hypothesis
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import (
+    changed_text,
+    evidence_statement,
+    finding_statement,
+    has_finding,
+    place_text,
+)
+from incident_commander.core.texts.fault_texts import hypothesis_phrase
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.model_texts import (
     agreement_text,
     fixed_sentence,
     in_our_words,
@@ -17,8 +23,9 @@ from ...domain.texts.model_texts import (
     suggested_phrase,
     without_untrusted_name,
 )
-from ...domain.texts.stored_reasons import lacks_source
-from ...domain.texts.titles import diagnosis_title
+from incident_commander.core.texts.stored_reasons import lacks_source
+from incident_commander.core.texts.titles import diagnosis_title
+
 from ..event_text.words import label_action, label_words
 from .markdown import plain, plain_sentence
 

@@ -2,15 +2,16 @@
 
 from collections.abc import Iterator, Sequence
 
-from ...domain.event import Event
-from ...domain.incident import Incident
-from ...domain.record import IncidentRecord
-from ...domain.texts.fault_texts import fault_text
-from ...domain.times import IncidentTimes, incident_times
-from ..alert_history import Firing, firings
-from ..key_events import key_events
+from incident_commander.core.event import Event
+from incident_commander.core.incident import Incident
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts.fault_texts import fault_text
+from incident_commander.core.times import IncidentTimes, incident_times
+
+from .alert_history import Firing, firings
 from .cause import cause_paragraphs
 from .fix import what_fixed_it
+from .key_events import key_events
 from .markdown import plain, time_of_day
 from .summary import impact_section, summary
 from .tasks import follow_ups

@@ -2,13 +2,14 @@
 
 from collections.abc import Iterator, Sequence
 
-from ...domain.event import Event
-from ...domain.plan import Action, CheckOutcome, Receipt
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.stored_reasons import current_wording
-from ...domain.texts.wording import one_line
-from ...domain.times import IncidentTimes, incident_times
+from incident_commander.core.event import Event
+from incident_commander.core.fixes.plan import Action, CheckOutcome, Receipt
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.stored_reasons import current_wording
+from incident_commander.core.texts.wording import one_line
+from incident_commander.core.times import IncidentTimes, incident_times
+
 from ..event_text import closing_of, event_text
 from .markdown import plain, plain_sentence, time_of_day
 

@@ -4,18 +4,19 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 from typing import NamedTuple
 
-from ..domain.ballot import Tally
-from ..domain.event import PAGER, Event, EventKind
-from ..domain.findings import Diagnosis
-from ..domain.reason_codes import coded_reason
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from ..domain.texts.diagnosis_texts import place_text
-from ..domain.texts.missing_data import missing_data
-from ..domain.texts.titles import capitalised_title, diagnosis_title
-from ..domain.times import IncidentTimes, NamedTime, is_response
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.event import PAGER, Event, EventKind
+from incident_commander.core.fixes.ballot import Tally
+from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import place_text
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.titles import capitalised_title, diagnosis_title
+from incident_commander.core.times import IncidentTimes, NamedTime, is_response
+
+from ..event_text import closing_of, event_text, is_closure
 from .alert_history import Firing, around_start, counted_names
-from .event_text import closing_of, event_text, is_closure
 
 MAX_KEY_EVENTS = 12
 """The maximum number of key events, chosen so that the longest postmortem fits on two pages."""

@@ -3,9 +3,9 @@
 import re
 from datetime import datetime
 
-from ...domain.texts import wording as text
-from ...domain.texts.wording import one_line
-from ...domain.times import IncidentTimes
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.wording import one_line
+from incident_commander.core.times import IncidentTimes
 
 
 def plain(words: str, max_length: int = 300) -> str:

@@ -2,14 +2,15 @@
 
 from collections.abc import Iterator, Sequence
 
-from ...domain.record import IncidentRecord, impact_now, reopens
-from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import finding_statement, has_finding
-from ...domain.texts.model_texts import agreement_text, checks_text, fixed_sentence
-from ...domain.texts.titles import diagnosis_title
-from ...domain.times import TO_DETECT, TO_RECOVER, IncidentTimes, NamedTime
-from ..alert_history import Firing, around_start, counted_names
+from incident_commander.core.record import IncidentRecord, impact_now, reopens
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import finding_statement, has_finding
+from incident_commander.core.texts.model_texts import agreement_text, checks_text, fixed_sentence
+from incident_commander.core.texts.titles import diagnosis_title
+from incident_commander.core.times import TO_DETECT, TO_RECOVER, IncidentTimes, NamedTime
+
 from ..event_text import is_closure
+from .alert_history import Firing, around_start, counted_names
 from .cause import failing_place, missing_data_note, stated_cause
 from .fix import ending
 from .markdown import plain, time_of_day

@@ -2,13 +2,14 @@
 
 from collections.abc import Iterator
 
-from ...domain.findings import Defect, Diagnosis, Hypothesis
-from ...domain.incident import Incident
-from ...domain.record import IncidentRecord
-from ...domain.texts.fault_texts import cause_words, fault_text
-from ...domain.texts.stored_reasons import current_wording
-from ...domain.texts.titles import hypothesis_title
-from ...domain.times import incident_times
+from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Hypothesis
+from incident_commander.core.incident import Incident
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts.fault_texts import cause_words, fault_text
+from incident_commander.core.texts.stored_reasons import current_wording
+from incident_commander.core.texts.titles import hypothesis_title
+from incident_commander.core.times import incident_times
+
 from ..event_text import closing_of
 from .cause import missing_signals
 from .markdown import plain, plain_sentence

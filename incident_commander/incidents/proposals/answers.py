@@ -2,14 +2,15 @@
 
 from dataclasses import dataclass
 
-from ...domain.approval_options import agents_option, model_option
-from ...domain.manual import Order
-from ...domain.plan import ApprovalAnswer, Proposal
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...store import Database
-from ...store.manual_changes import NotPossible, append
-from ..authorisation import not_approved
+from incident_commander.core.fixes.approval_options import agents_option, model_option
+from incident_commander.core.fixes.manual import Order
+from incident_commander.core.fixes.plan import ApprovalAnswer, Proposal
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.core.texts import wording as text
+
+from ..fixing.authorisation import not_approved
 from ..people.orders import ORDER_LIFE, idle_record, order_refusal
 from ..stage_context import record_in
 from .permission import ProposalPermission

@@ -3,13 +3,14 @@
 import asyncio
 import logging
 
-from ...agents import panel
-from ...agents.case import Case
-from ...agents.resolution import tell_a_person
-from ...analysis.call_graph import call_graph
-from ...domain.model_investigation import ModelFix
-from ...domain.plan import AgentOpinion, Plan
-from ...domain.texts.proposal_texts import about_one_fix
+from incident_commander.core.fixes.plan import AgentOpinion, Plan
+from incident_commander.core.llm.investigation import ModelFix
+from incident_commander.core.texts.proposal_texts import about_one_fix
+from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.fixes.agents import panel
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.resolution import tell_a_person
+
 from ..workers import Workers
 
 log = logging.getLogger(__name__)

@@ -2,16 +2,17 @@
 
 from dataclasses import dataclass
 
-from ...actions.gate import Gate
-from ...domain.approval_options import model_option
-from ...domain.manual import Order
-from ...domain.plan import Authorisation, Plan, is_same_step
-from ...domain.ports import Environment, Environments
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...paging.silences import is_silenced
-from ...store import Database
-from ..authorisation import ruled_out
+from incident_commander.core.fixes.approval_options import model_option
+from incident_commander.core.fixes.manual import Order
+from incident_commander.core.fixes.plan import Authorisation, Plan, is_same_step
+from incident_commander.core.ports import Environment, Environments
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.core.texts import wording as text
+from incident_commander.fixes.policy.gate import Gate
+from incident_commander.oncall.silences import is_silenced
+
+from ..fixing.authorisation import ruled_out
 
 PROPOSAL_RULE = "proposal"
 """The rule name that is reported when the incident's state or history refuses a proposal."""

@@ -6,16 +6,17 @@ Everything that is due is derived from the ledger, and each step is one transact
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ...domain.approval_options import agents_option, model_option, open_options
-from ...domain.base import IncidentId, JsonObject
-from ...domain.incident import IncidentStatus
-from ...domain.model_proposals import proposal_of, why_not_requested
-from ...domain.plan import ApprovalAnswer, ApprovalRequest, Authorisation, Proposal, is_same_fix
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...store import Database, Unit
-from ...store.manual_changes import append
-from ..authorisation import not_approved
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.fixes.approval_options import agents_option, model_option, open_options
+from incident_commander.core.fixes.plan import ApprovalAnswer, ApprovalRequest, Authorisation, Proposal, is_same_fix
+from incident_commander.core.incident import IncidentStatus
+from incident_commander.core.llm.proposals import proposal_of, why_not_requested
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.manual_changes import append
+from incident_commander.core.texts import wording as text
+
+from ..fixing.authorisation import not_approved
 from ..stage_context import load_record, record_in
 from .permission import ProposalPermission
 

@@ -6,10 +6,10 @@ from datetime import datetime, timedelta
 
 import numpy as np
 
-from ..analysis.risks import assess, has_crossed, link_duplicates
-from ..domain.risk import Capacity, Risk
-from ..domain.telemetry import Change
-from ..ingest.identity import identify
+from incident_commander.alerts.naming.identity import identify
+from incident_commander.core.diagnosis.risk import Capacity, Risk
+from incident_commander.core.telemetry import Change
+from incident_commander.diagnosis.risks import assess, has_crossed, link_duplicates
 
 LONGEST_GAP_SHARE = 0.25
 """A crossing could hide in a gap in the data that is longer than this share of the time since a risk was found."""

@@ -7,17 +7,18 @@ from datetime import datetime, timedelta
 
 import numpy as np
 
-from ..actions.catalogue import ActionSpec
-from ..agents.case import Case
-from ..analysis.risks import assess, is_clear, risk_of_defect
-from ..domain.findings import Defect
-from ..domain.incident import Incident
-from ..domain.plan import Check, CheckOutcome, Receipt
-from ..domain.ports import Environment, SourceUnavailable
-from ..domain.risk import HISTORY, Capacity, CapacityPort, Risk, with_stored_ids
-from ..domain.telemetry import Gap, Window
-from .observe import observe
-from .stage_context import StageContext
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.diagnosis.risk import HISTORY, Capacity, CapacityPort, Risk, with_stored_ids
+from incident_commander.core.fixes.plan import Check, CheckOutcome, Receipt
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import Environment, SourceUnavailable
+from incident_commander.core.telemetry import Gap, Window
+from incident_commander.diagnosis.risks import assess, is_clear, risk_of_defect
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.catalogue import ActionSpec
+
+from ..collecting.observe import observe
+from ..stage_context import StageContext
 
 FORECAST_SECONDS, DEFECT_SECONDS = 7200.0, 2100.0
 """The time allowed for a risk to go away after its action. A forecast needs enough new samples to show a trend."""

@@ -3,14 +3,14 @@
 import re
 from collections.abc import Sequence
 
-from ..analysis.meaning import measure_of
-from ..analysis.meaning.lexicon import words_in
-from ..domain.alert import Alert
-from ..domain.incident import Incident
-from ..domain.risk import Risk, RiskKind
-from ..domain.time_slices import in_slices
-from ..store import Unit
-from ..telemetry.prometheus.expressions import metrics_in
+from incident_commander.core.alert import Alert
+from incident_commander.core.diagnosis.risk import Risk, RiskKind
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Unit
+from incident_commander.core.utilities.time_slices import in_slices
+from incident_commander.diagnosis.meaning import measure_of
+from incident_commander.diagnosis.meaning.lexicon import words_in
+from incident_commander.telemetry.prometheus.expressions import metrics_in
 
 _ALERT_NAMES: dict[RiskKind, str] = {
     "disk": "disk|filesystem|volume|storage",

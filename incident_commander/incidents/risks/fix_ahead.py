@@ -4,20 +4,21 @@ import secrets
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from ..actions.authority import TRIAL_MODE_RULE
-from ..actions.catalogue import Catalogue
-from ..actions.gate import Gate
-from ..domain.base import IncidentId, JsonObject
-from ..domain.incident import FIX_PREFIX, Incident
-from ..domain.plan import Action
-from ..domain.ports import Environment, Environments
-from ..domain.risk import Risk, TrackedRisk
-from ..domain.texts import wording as text
-from ..domain.time_slices import in_slices
-from ..store import Database
-from ..store.manual_changes import NotPossible, append
-from ..store.risks import open_risk, put_risk
-from .risk_stages import plan_for
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.diagnosis.risk import Risk, TrackedRisk
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.incident import FIX_PREFIX, Incident
+from incident_commander.core.ports import Environment, Environments
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.core.store.repositories.risks import open_risk, put_risk
+from incident_commander.core.texts import wording as text
+from incident_commander.core.utilities.time_slices import in_slices
+from incident_commander.fixes.catalogue import Catalogue
+from incident_commander.fixes.policy.authority import TRIAL_MODE_RULE
+from incident_commander.fixes.policy.gate import Gate
+
+from .stages import plan_for
 
 POLICY = "the policy"
 """Who starts the fixes that a rule of the policy names."""

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from datetime import datetime
 
-from ..domain.risk import TrackedRisk
+from incident_commander.core.diagnosis.risk import TrackedRisk
 
 
 def one_per_resource(risks: Iterable[TrackedRisk], now: datetime) -> list[TrackedRisk]:

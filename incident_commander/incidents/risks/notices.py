@@ -7,22 +7,23 @@ import asyncio
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime, timedelta, tzinfo
 
-from ..analysis.risks import headline
-from ..domain.alert import Severity
-from ..domain.hours import WeeklyHours
-from ..domain.manual import Silence
-from ..domain.risk import TrackedRisk
-from ..domain.texts.wording import counted, one_line
-from ..domain.time_slices import in_slices
-from ..paging.routes.routing import RouteCriteria, Routing
-from ..paging.routes.routing_file import Route
-from ..paging.service import Notifications
-from ..paging.silenced import covers
-from ..paging.silences import active_silences
-from ..response.fix_ahead import POLICY
-from ..store import Database
-from ..store.risks import open_risk, open_risks, put_risk
-from ..store.trial_mode import active_trial_mode
+from incident_commander.core.alert import Severity
+from incident_commander.core.diagnosis.risk import TrackedRisk
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.store import Database
+from incident_commander.core.store.repositories.risks import open_risk, open_risks, put_risk
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+from incident_commander.core.texts.wording import counted, one_line
+from incident_commander.core.utilities.hours import WeeklyHours
+from incident_commander.core.utilities.time_slices import in_slices
+from incident_commander.diagnosis.risks import headline
+from incident_commander.oncall.routes.routing import RouteCriteria, Routing
+from incident_commander.oncall.routes.routing_file import Route
+from incident_commander.oncall.service import Notifications
+from incident_commander.oncall.silenced import covers
+from incident_commander.oncall.silences import active_silences
+
+from .fix_ahead import POLICY
 from .routes import RiskRoutes
 
 DAYTIME = range(9, 17)

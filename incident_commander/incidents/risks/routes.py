@@ -2,12 +2,12 @@
 
 from datetime import datetime
 
-from ..domain.alert import Severity
-from ..domain.risk import Risk
-from ..ingest.identity import identify
-from ..ingest.stages import places_of
-from ..paging.routes.routing import RouteCriteria, Routing
-from ..paging.routes.routing_file import Route, RoutingFile
+from incident_commander.alerts.naming.identity import identify
+from incident_commander.alerts.naming.stages import places_of
+from incident_commander.core.alert import Severity
+from incident_commander.core.diagnosis.risk import Risk
+from incident_commander.oncall.routes.routing import RouteCriteria, Routing
+from incident_commander.oncall.routes.routing_file import Route, RoutingFile
 
 ALERT_NAME = "Risk"
 """The alert name under which routes and silences match a risk."""

@@ -8,18 +8,19 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from operator import length_hint
 
-from ..analysis.risks import risk_of_defect
-from ..domain.ports import ChangesPort, SourceUnavailable
-from ..domain.risk import HISTORY, Capacity, CapacityPort, TrackedRisk, with_stored_ids
-from ..domain.telemetry import Change, Window
-from ..domain.time_slices import PAUSE_SECONDS, in_slices, one_slice
-from ..response.workers import Workers
-from ..store import Database
-from ..store.risks import forget_outcomes, open_risks, unscored_risks
+from incident_commander.core.diagnosis.risk import HISTORY, Capacity, CapacityPort, TrackedRisk, with_stored_ids
+from incident_commander.core.ports import ChangesPort, SourceUnavailable
+from incident_commander.core.store import Database
+from incident_commander.core.store.repositories.risks import forget_outcomes, open_risks, unscored_risks
+from incident_commander.core.telemetry import Change, Window
+from incident_commander.core.utilities.time_slices import PAUSE_SECONDS, in_slices, one_slice
+from incident_commander.diagnosis.risks import risk_of_defect
+
+from ..workers import Workers
 from .assessing import ScanResult, duplicates_among, needs_second_sighting, readings_of
 from .coverage import covered
 from .listing import one_per_service
-from .reading import MOST_QUERIES, SWITCHES, Progress, is_scanned, problem_of, progress_of, put_progress
+from .scan_progress import MOST_QUERIES, SWITCHES, Progress, is_scanned, problem_of, progress_of, put_progress
 from .tracking import MISSES_TO_LEAVE, only_waits_for_data, track
 
 LOOK_SECONDS = 60.0

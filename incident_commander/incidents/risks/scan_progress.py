@@ -3,9 +3,9 @@
 from collections.abc import Iterable
 from decimal import Decimal
 
-from ..domain.base import JsonObject, UtcDatetime, Value
-from ..domain.telemetry import Gap
-from ..store.values import Values
+from incident_commander.core.base import JsonObject, UtcDatetime, Value
+from incident_commander.core.store.values import Values
+from incident_commander.core.telemetry import Gap
 
 MOST_QUERIES = 100
 """The budget of one scan for each source. The resources of open risks are read again in addition."""

@@ -4,17 +4,18 @@ from collections.abc import Callable
 from datetime import datetime, timedelta
 from decimal import ROUND_UP, Decimal
 
-from ..domain.base import UtcDatetime, Value
-from ..domain.event import INSTALLATION
-from ..domain.health import HealthRow
-from ..domain.ports import SourceUnavailable
-from ..domain.risk import CapacityPort, RiskScore, TrackedRisk
-from ..domain.time_slices import in_slices
-from ..store import Database
-from ..store.manual_changes import NotPossible, append
-from ..store.risks import open_risk, open_risks, put_risk, score
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.diagnosis.risk import CapacityPort, RiskScore, TrackedRisk
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.health import HealthRow
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.core.store.repositories.risks import open_risk, open_risks, put_risk, score
+from incident_commander.core.utilities.time_slices import in_slices
+
 from .listing import one_per_resource
-from .reading import MOST_QUERIES, SWITCHES, is_scanned, problem_of, progress_of, put_progress
+from .scan_progress import MOST_QUERIES, SWITCHES, is_scanned, problem_of, progress_of, put_progress
 
 MONTH = timedelta(days=30)
 USUAL_INTERVAL = timedelta(minutes=15)

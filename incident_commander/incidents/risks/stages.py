@@ -4,24 +4,25 @@ from contextlib import suppress
 from dataclasses import fields
 from typing import Self
 
-from ..actions.catalogue import Catalogue, OutOfBounds
-from ..actions.former_targets import action_as_listed
-from ..agents.cures import MORE_MEMORY, cure_for
-from ..agents.plan_warnings import with_warnings
-from ..agents.resolution import tell_a_person
-from ..agents.verification import guards_for_risk
-from ..domain.ballot import Round, Tally
-from ..domain.findings import Cure
-from ..domain.incident import Incident
-from ..domain.plan import ActionName, Argument, Plan
-from ..domain.ports import Environment, SourceUnavailable
-from ..domain.record import IncidentRecord
-from ..domain.risk import Risk
-from ..store import Database
-from ..store.risks import open_risk, put_risk
-from .risk_checks import risk_check
-from .stage_context import Next, StageContext
-from .stages import Stages
+from incident_commander.core.diagnosis.findings import Cure
+from incident_commander.core.diagnosis.risk import Risk
+from incident_commander.core.fixes.ballot import Round, Tally
+from incident_commander.core.fixes.plan import ActionName, Argument, Plan
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import Environment, SourceUnavailable
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.core.store.repositories.risks import open_risk, put_risk
+from incident_commander.fixes.agents.cures import MORE_MEMORY, cure_for
+from incident_commander.fixes.agents.plan_warnings import with_warnings
+from incident_commander.fixes.agents.resolution import tell_a_person
+from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
+from incident_commander.fixes.policy.former_targets import action_as_listed
+from incident_commander.fixes.verification import guards_for_risk
+
+from ..stage_context import Next, StageContext
+from ..stages import Stages
+from .checks import risk_check
 
 
 class RiskStages(Stages):

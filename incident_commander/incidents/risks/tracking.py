@@ -2,11 +2,12 @@
 
 from datetime import datetime, timedelta
 
-from ..domain.event import INSTALLATION
-from ..domain.risk import Risk, RiskStatus, TrackedRisk
-from ..store import Unit
-from ..store.manual_changes import append
-from ..store.risks import add_outcome, delete_risk, open_risk, put_risk
+from incident_commander.core.diagnosis.risk import Risk, RiskStatus, TrackedRisk
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.store import Unit
+from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.repositories.risks import add_outcome, delete_risk, open_risk, put_risk
+
 from .assessing import ScanResult
 
 PREVENTED_PROBABILITY = 0.8

@@ -5,18 +5,19 @@ from dataclasses import dataclass
 
 from pydantic import BaseModel, Field, ValidationError
 
-from ...access.rights import Forbidden, Rights
-from ...domain.alert import SEVERITIES
-from ...domain.slack_names import slack_name
-from ...ingest import Intake, Overloaded
-from ...paging.incident_text import page_of
-from ...paging.routes.routing import Routing
-from ...store import Database, UnknownIncident
-from ...store.manual_changes import NotPossible
-from ..declaring import Declaration, declare
+from incident_commander.alerts import Intake, Overloaded
+from incident_commander.core.access.rights import Forbidden, Rights
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.oncall.slack_names import slack_name
+from incident_commander.core.store import Database, UnknownIncident
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.oncall.incident_text import page_of
+from incident_commander.oncall.routes.routing import Routing
+
 from ..people.assignees import UnknownPerson
+from ..people.declaring import Declaration, declare
 from ..people.permission import incident_named
-from ..responders import ResponderAsked, add_responder
+from ..people.responders import ResponderAsked, add_responder
 
 _WORD = r"""(?:["“][^"”]+["”]|\S+)"""
 """One word, or several in quotation marks."""

@@ -2,14 +2,15 @@
 
 from datetime import datetime
 
-from ...domain.base import IncidentId
-from ...domain.message_text import MessageText
-from ...domain.model_opinion import ModelOpinion, reportable
-from ...domain.texts.model_texts import for_message
-from ...paging.channels import Slack, SlackRefused
-from ...paging.silences import moment
-from ...store import Database
-from ...store.model_opinions import recent_opinions
+from incident_commander.core.base import IncidentId
+from incident_commander.core.llm.opinion import ModelOpinion, reportable
+from incident_commander.core.oncall.message_text import MessageText
+from incident_commander.core.store import Database
+from incident_commander.core.store.repositories.model_opinions import recent_opinions
+from incident_commander.core.texts.model_texts import for_message
+from incident_commander.oncall.channels import Slack, SlackRefused
+from incident_commander.oncall.silences import moment
+
 from .message import model_update
 from .threads import first_thread
 from .trial_mode import is_held_back

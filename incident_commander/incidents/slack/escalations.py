@@ -4,20 +4,21 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 from functools import partial
 
-from ...domain.alert import SEVERITIES
-from ...domain.base import IncidentId, JsonObject, UtcDatetime, Value
-from ...domain.incident import Incident
-from ...domain.message_text import MessageText
-from ...domain.record import IncidentRecord
-from ...domain.texts.model_texts import for_message
-from ...paging.channels import Slack
-from ...paging.channels.slack import Posted
-from ...paging.silences import moment
-from ...store import Database, Unit
-from ...store.incident_list import Filters
-from ...store.model_opinions import model_opinions
-from ...store.trial_mode import active_trial_mode
-from ...store.upkeep.outage import despite_outages
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.base import IncidentId, JsonObject, UtcDatetime, Value
+from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.message_text import MessageText
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.repositories.incident_list import Filters
+from incident_commander.core.store.repositories.model_opinions import model_opinions
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+from incident_commander.core.store.upkeep.outage import despite_outages
+from incident_commander.core.texts.model_texts import for_message
+from incident_commander.oncall.channels import Slack
+from incident_commander.oncall.channels.slack import Posted
+from incident_commander.oncall.silences import moment
+
 from .conclusions import posted_name
 from .message import escalation, escalation_list
 from .threads import link_thread

@@ -6,21 +6,22 @@ from typing import Literal
 
 from pydantic import BaseModel, Field, JsonValue, ValidationError
 
-from ...domain.base import Digest, IncidentId, JsonObject
-from ...domain.findings import Diagnosis
-from ...domain.incident import Incident
-from ...domain.model_opinion import ModelOpinion
-from ...domain.questions import Exchange
-from ...domain.slack_names import slack_name
-from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import diagnosis_paragraph
-from ...domain.texts.model_texts import checks_text, opinion_with_agreement, quoted_opinion
-from ...domain.texts.proposal_texts import source_text
-from ...domain.texts.wording import one_line
-from ...paging.advice import LONGEST_SENTENCE
-from ...paging.channels.message import NO_COMMAND
-from ...paging.incident_text import fits_a_message, page_of
-from ..pending_approval import PendingApproval
+from incident_commander.core.base import Digest, IncidentId, JsonObject
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.opinion import ModelOpinion
+from incident_commander.core.llm.questions import Exchange
+from incident_commander.core.oncall.slack_names import slack_name
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import diagnosis_paragraph
+from incident_commander.core.texts.model_texts import checks_text, opinion_with_agreement, quoted_opinion
+from incident_commander.core.texts.proposal_texts import source_text
+from incident_commander.core.texts.wording import one_line
+from incident_commander.oncall.advice import LONGEST_SENTENCE
+from incident_commander.oncall.channels.message import NO_COMMAND
+from incident_commander.oncall.incident_text import fits_a_message, page_of
+
+from ..fixing.pending_approval import PendingApproval
 
 Pressed = Literal["approve", "approve_class", "deny", "take", "close"]
 

@@ -8,14 +8,15 @@ from collections.abc import Awaitable, Callable, Sequence
 from datetime import UTC, datetime
 from functools import partial
 
-from ...domain.base import IncidentId, JsonObject
-from ...domain.message_text import MessageText
-from ...paging.channels import Slack, SlackRefused
-from ...paging.channels.slack import Posted
-from ...paging.silences import moment
-from ...store import Database
-from ...store.upkeep.outage import despite_outages
-from ..pending_approval import PendingApproval
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.oncall.message_text import MessageText
+from incident_commander.core.store import Database
+from incident_commander.core.store.upkeep.outage import despite_outages
+from incident_commander.oncall.channels import Slack, SlackRefused
+from incident_commander.oncall.channels.slack import Posted
+from incident_commander.oncall.silences import moment
+
+from ..fixing.pending_approval import PendingApproval
 from .conclusions import post_conclusions
 from .escalations import Escalations
 from .message import proposal_notice, question

@@ -7,9 +7,9 @@ import re
 
 from pydantic import BaseModel, Field
 
-from ...domain.base import IncidentId, JsonObject, UtcDatetime, Value, utc_now
-from ...paging.channels.slack import Posted
-from ...store import Unit
+from incident_commander.core.base import IncidentId, JsonObject, UtcDatetime, Value, utc_now
+from incident_commander.core.store import Unit
+from incident_commander.oncall.channels.slack import Posted
 
 MOST_WAITING = 20
 _MOST_SEEN = 200

@@ -2,10 +2,10 @@
 
 from datetime import datetime
 
-from ...domain.alert import DECLARED_SOURCE
-from ...domain.incident import Incident
-from ...store import Unit
-from ...store.trial_mode import active_trial_mode
+from incident_commander.core.alert import DECLARED_SOURCE
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Unit
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
 
 
 async def is_held_back(unit: Unit, incident: Incident | None, now: datetime) -> bool:

@@ -11,10 +11,11 @@ from dbos import DBOSClient, EnqueueOptions
 from prometheus_client import Counter
 from sqlalchemy import Engine, func, inspect, select, table
 
-from ...domain.base import IncidentId
-from ...store import Database
-from ...store.upkeep.outage import brief
-from ...telemetry.source import SourceGroup
+from incident_commander.core.base import IncidentId
+from incident_commander.core.store import Database
+from incident_commander.core.store.upkeep.outage import brief
+from incident_commander.telemetry.source import SourceGroup
+
 from ..readings import Purpose, Read, SharedReading, no_reading
 from ..workflows.engine import client_of, connections_to
 from ..workflows.queue import InvestigationQueue

@@ -11,10 +11,11 @@ from datetime import datetime
 
 from dbos import DBOS, SetWorkflowID
 
-from ...domain.base import IncidentId
-from ...domain.health import HealthRow
-from ...store import Database
-from ...telemetry.source import SourceGroup
+from incident_commander.core.base import IncidentId
+from incident_commander.core.health import HealthRow
+from incident_commander.core.store import Database
+from incident_commander.telemetry.source import SourceGroup
+
 from ..readings import Purpose, SharedReading
 from ..workflows.engine import Engine
 from .offers import OFFER, READ, SCHEMA, VERSION, Offer, load_terms

@@ -1,7 +1,8 @@
 """Defines how the followers offer slots, and stores the terms on which the leader accepts them."""
 
-from ...domain.base import Value
-from ...store import Database
+from incident_commander.core.base import Value
+from incident_commander.core.store import Database
+
 from .terms import Terms
 
 SCHEMA, VERSION = "dbos_queue", "1"

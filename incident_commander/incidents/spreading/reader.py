@@ -3,11 +3,12 @@
 from dataclasses import replace
 from datetime import datetime
 
-from ...agents import detection, diagnosis, prediction
-from ...domain.base import IncidentId
-from ...domain.ports import Environment
-from ...domain.record import IncidentRecord
-from ..memory import recall
+from incident_commander.core.base import IncidentId
+from incident_commander.core.ports import Environment
+from incident_commander.core.record import IncidentRecord
+from incident_commander.fixes.agents import detection, diagnosis, prediction
+
+from ..learning.memory import recall
 from ..readings import Purpose, SharedReading, examine
 from ..stage_context import load_record
 from ..stages import Stages

@@ -7,9 +7,9 @@ from pathlib import Path
 
 from pydantic import SecretStr
 
-from ...domain.base import Value
-from ...domain.settings import Settings
-from ...telemetry.source import SourceState
+from incident_commander.core.base import Value
+from incident_commander.core.settings import Settings
+from incident_commander.telemetry.source import SourceState
 
 _SOURCE_SETTINGS = (
     *("prometheus_", "loki_", "tempo_", "jaeger_", "datadog_", "opensearch_", "aws_regions", "cloudwatch_metrics"),

@@ -5,27 +5,28 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 from functools import partial
 
-from ...access.attempts import ClientLimit
-from ...access.rights import Rights
-from ...agents.case import Case
-from ...domain.base import IncidentId, ServiceName
-from ...domain.incident import Incident
-from ...domain.ports import Environment, Environments
-from ...domain.record import IncidentRecord
-from ...domain.telemetry import Gap, Observations, Signal
-from ...domain.telemetry_summary import TelemetrySummary
-from ...reasoning.investigation.coverage import true_gaps
-from ...reasoning.investigation.source_queries import MAX_QUERIES, MAX_QUERY_SECONDS, earlier_window
-from ...reasoning.masking import Masks
-from ...reasoning.summary.texts import shown
-from ...telemetry.hosts.series import host_details
-from ...telemetry.sources import Sources, connected
-from ...telemetry.unconfigured import blindfolded
-from ..details import suspect_named
-from ..observe import LOOKBACK
+from incident_commander.core.access.attempts import ClientLimit
+from incident_commander.core.access.rights import Rights
+from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import Environment, Environments
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Gap, Observations, Signal
+from incident_commander.fixes.agents.case import Case
+from incident_commander.llm.investigation.briefing.coverage import true_gaps
+from incident_commander.llm.investigation.source_queries import MAX_QUERIES, MAX_QUERY_SECONDS, earlier_window
+from incident_commander.llm.masking import Masks
+from incident_commander.platforms.hosts.telemetry.series import host_details
+from incident_commander.telemetry.sources import Sources, connected
+from incident_commander.telemetry.unconfigured import blindfolded
+
+from ..collecting.details import suspect_named
+from ..collecting.observe import LOOKBACK
+from ..model.wider_telemetry import WiderTelemetry, newest_lines
 from ..stage_context import load_record
 from ..stages import Stages
-from ..wider_telemetry import WiderTelemetry, newest_lines
+from .content.texts import shown
 from .searching import Found, LiveQuery, found_in
 from .storage import load_collected, store_queried
 

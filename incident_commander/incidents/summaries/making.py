@@ -3,14 +3,15 @@
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
 
-from ...agents.case import Case
-from ...agents.diagnosis import alerting_since
-from ...domain.findings import Diagnosis
-from ...domain.telemetry import Window
-from ...domain.telemetry_summary import Item, ServiceSummary, TelemetrySummary
-from ...reasoning.summary.clues import ranked_clues
-from ...reasoning.summary.summarising import MAX_SERVICES, in_order, summarise
-from ...reasoning.summary.weights import SLIGHT_WEIGHT
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.diagnosis.telemetry_summary import Item, ServiceSummary, TelemetrySummary
+from incident_commander.core.telemetry import Window
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.diagnosis import alerting_since
+
+from .content.clues import ranked_clues
+from .content.summarising import MAX_SERVICES, in_order, summarise
+from .content.weights import SLIGHT_WEIGHT
 
 MAX_KEPT_ITEMS = 100
 """The number of abnormal items that are kept from earlier summaries although they are no longer abnormal."""

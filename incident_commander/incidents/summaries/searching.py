@@ -6,18 +6,19 @@ from typing import Literal
 
 from pydantic import Field
 
-from ...domain.base import ServiceName, Value
-from ...domain.telemetry import Gap, LogRecord, Observations, Window
-from ...domain.telemetry_summary import Item, LogItem, item_id
-from ...reasoning.investigation.log_groups import is_complaint
-from ...reasoning.investigation.matching import matches_masked
-from ...reasoning.investigation.metric_lines import family_of, importance_of
-from ...reasoning.investigation.source_queries import MAX_RANGE_MINUTES
-from ...reasoning.investigation.telemetry_tools import in_turns
-from ...reasoning.masking import Masks
-from ...reasoning.summary.logs import log_items
-from ...reasoning.summary.metrics import metric_item
-from ...reasoning.summary.texts import shown
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.telemetry_summary import Item, LogItem, item_id
+from incident_commander.core.telemetry import Gap, LogRecord, Observations, Window
+from incident_commander.llm.investigation.briefing.log_groups import is_complaint
+from incident_commander.llm.investigation.briefing.metric_lines import family_of, importance_of
+from incident_commander.llm.investigation.matching import matches_masked
+from incident_commander.llm.investigation.source_queries import MAX_RANGE_MINUTES
+from incident_commander.llm.investigation.telemetry_tools import in_turns
+from incident_commander.llm.masking import Masks
+
+from .content.logs import log_items
+from .content.metrics import metric_item
+from .content.texts import shown
 
 MAX_FOUND_ITEMS = 12
 """The number of plots or log patterns that one query adds to a summary."""

@@ -9,13 +9,13 @@ from functools import lru_cache
 
 from pydantic_core import from_json
 
-from ...domain.base import IncidentId
-from ...domain.concealment import conceal_summary
-from ...domain.log_access import current_log_access
-from ...domain.masking import mask_json
-from ...domain.telemetry import MetricTrace
-from ...domain.telemetry_summary import Item, TelemetrySummary
-from ...store import Database, Unit
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.telemetry_summary import Item, TelemetrySummary
+from incident_commander.core.privacy.concealment import conceal_summary
+from incident_commander.core.privacy.log_access import current_log_access
+from incident_commander.core.privacy.masking import mask_json
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.telemetry import MetricTrace
 
 MAX_QUERIED_ITEMS = 60
 """The number of results of live queries that an incident keeps. The oldest are dropped first."""

@@ -6,13 +6,14 @@ import logging
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from ...agents.case import Case
-from ...domain.alert import SEVERITIES
-from ...domain.base import IncidentId
-from ...domain.findings import Diagnosis
-from ...domain.telemetry import Gap, Observations
-from ...domain.telemetry_summary import TelemetrySummary
-from ...store import Database, UnknownIncident
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
+from incident_commander.core.store import Database, UnknownIncident
+from incident_commander.core.telemetry import Gap, Observations
+from incident_commander.fixes.agents.case import Case
+
 from ..workers import Workers
 from .making import summary_of
 from .storage import load_collected, store_summary

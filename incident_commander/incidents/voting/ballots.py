@@ -9,19 +9,20 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Protocol
 
-from ..agents import panel
-from ..agents.case import Case
-from ..agents.panel import Vote
-from ..consensus.ballots import BallotTooLong, Signer
-from ..consensus.faults import Knowledge, submissions
-from ..consensus.keys import Keyring
-from ..consensus.known_keys import UnusableKey
-from ..consensus.poll import Poll, Submission
-from ..domain.ballot import Judgement, SignedBallot, Voter
-from ..domain.fault import VoterFault
-from ..domain.findings import Evidence
-from ..domain.plan import Plan
-from .workers import Workers
+from incident_commander.core.diagnosis.findings import Evidence
+from incident_commander.core.fixes.ballot import Judgement, SignedBallot, Voter
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.fixes.agents import panel
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.panel import Vote
+from incident_commander.fixes.consensus.ballots import BallotTooLong, Signer
+from incident_commander.fixes.consensus.faults import Knowledge, submissions
+from incident_commander.fixes.consensus.keys import Keyring
+from incident_commander.fixes.consensus.known_keys import UnusableKey
+from incident_commander.fixes.consensus.poll import Poll, Submission
+
+from ..workers import Workers
 
 _SEED = 0
 """Seed for the random choices of injected faults, which also depend on the incident and the round."""

@@ -2,13 +2,13 @@
 
 from collections.abc import Iterable, Mapping
 
-from ..domain.ballot import Voter
-from ..domain.base import UtcDatetime, Value
-from ..domain.event import INSTALLATION
-from ..domain.fault import FaultInjection, VoterFault
-from ..domain.ports import Environment
-from ..store import Database
-from ..store.manual_changes import append
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.core.fixes.voter_faults import FaultInjection, VoterFault
+from incident_commander.core.ports import Environment
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import append
 
 
 class FaultChange(Value):

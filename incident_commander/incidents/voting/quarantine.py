@@ -4,13 +4,14 @@ A quarantine from a practice run applies to that incident only. Otherwise anyone
 exclude voters from real incidents.
 """
 
-from ..consensus.quarantine import QuarantineRules, quarantines, standing, uncounted
-from ..domain.ballot import Quarantined, Released, Tally, Voter
-from ..domain.event import INSTALLATION, Event
-from ..domain.record import IncidentRecord
-from ..store import Database, Unit
-from ..store.manual_changes import append
-from .stage_context import StageContext
+from incident_commander.core.event import INSTALLATION, Event
+from incident_commander.core.fixes.ballot import Quarantined, Released, Tally, Voter
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.manual_changes import append
+from incident_commander.fixes.consensus.quarantine import QuarantineRules, quarantines, standing, uncounted
+
+from ..stage_context import StageContext
 
 
 class NotQuarantined(LookupError):

@@ -1,4 +1,4 @@
-"""Runs one voter in its own process: `python -m incident_commander.response.voter VOTER KEYS DIRECTORY`.
+"""Runs one voter in its own process: `python -m incident_commander.incidents.voting.voter VOTER KEYS DIRECTORY`.
 
 The process loads its key, reads one question from stdin, judges the plans, signs its ballot, writes one answer and
 exits. If it receives no question, it only ensures that its key exists.
@@ -19,16 +19,17 @@ from typing import BinaryIO
 
 from pydantic import Field, TypeAdapter
 
-from ..agents import panel
-from ..agents.panel import Vote
-from ..consensus.ballots import MAX_BALLOT_BYTES
-from ..consensus.keys import GivenKeys, key_source, load_key
-from ..consensus.known_keys import UnusableKey
-from ..consensus.poll import Submission
-from ..domain.ballot import SignedBallot, Voter
-from ..domain.base import Value
-from ..domain.findings import Evidence
-from .voting import Question, answer
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import Evidence
+from incident_commander.core.fixes.ballot import SignedBallot, Voter
+from incident_commander.fixes.agents import panel
+from incident_commander.fixes.agents.panel import Vote
+from incident_commander.fixes.consensus.ballots import MAX_BALLOT_BYTES
+from incident_commander.fixes.consensus.keys import GivenKeys, key_source, load_key
+from incident_commander.fixes.consensus.known_keys import UnusableKey
+from incident_commander.fixes.consensus.poll import Submission
+
+from .ballots import Question, answer
 
 KEY_VARIABLE = "VOTER_KEY"
 """The environment variable that holds this voter's key in hex, if the server gets its keys from IC_SECRET_KEY."""

@@ -19,12 +19,13 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import IO
 
-from ..agents.panel import Vote
-from ..consensus.known_keys import UnusableKey, known_keys
-from ..consensus.poll import Submission
-from ..domain.ballot import VOTERS, Voter
+from incident_commander.core.fixes.ballot import VOTERS, Voter
+from incident_commander.fixes.agents.panel import Vote
+from incident_commander.fixes.consensus.known_keys import UnusableKey, known_keys
+from incident_commander.fixes.consensus.poll import Submission
+
+from .ballots import Question, VoteResult, shown
 from .voter import HEADER_BYTES, KEY_VARIABLE, MAX_ANSWER_BYTES, Asked, BadVoterAnswer, VoterAnswer, read_answer
-from .voting import Question, VoteResult, shown
 
 log = logging.getLogger(__name__)
 

@@ -17,10 +17,10 @@ from dbos import error as dbos_error
 from sqlalchemy.engine.interfaces import DBAPIConnection
 from sqlalchemy.exc import DBAPIError
 
-from ...store.dialect import ABANDONED_MS
-from ...store.upkeep.outage import brief, is_outage
-from ...store.upkeep.workflow_database import check_workflow_file
-from ...store.url import blocking_url, make_folder, sqlite_file
+from incident_commander.core.store.dialect import ABANDONED_MS
+from incident_commander.core.store.upkeep.outage import brief, is_outage
+from incident_commander.core.store.upkeep.workflow_database import check_workflow_file
+from incident_commander.core.store.url import blocking_url, make_folder, sqlite_file
 
 P = ParamSpec("P")
 Postponed = Callable[[Collection[str]], Awaitable[Collection[str]]]
@@ -264,7 +264,7 @@ def _engine_options(url: str) -> dict[str, object] | None:
     """Return the SQLAlchemy options that limit how long the engine waits for PostgreSQL to answer."""
     if sqlite_file(url):
         return None
-    from ...store.answer_limit import limit_blocking_connection  # PostgreSQL's driver loads slowly
+    from incident_commander.core.store.answer_limit import limit_blocking_connection  # PostgreSQL's driver loads slowly
 
     return {"pool_events": [(limit_blocking_connection, "connect"), (_close_with_pool, "connect")]}
 

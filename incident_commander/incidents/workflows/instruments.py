@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from opentelemetry.trace import Tracer, format_trace_id
 from prometheus_client import Counter, Histogram
 
-from ...domain.incident import Stage
-from ...domain.log_context import log_context
+from incident_commander.core.incident import Stage
+from incident_commander.core.utilities.log_context import log_context
 
 _SECONDS = Histogram("ic_stage_seconds", "Duration of stages", ["stage"], buckets=(0.1, 0.5, 2, 10, 60, 300, 1800))
 _FAILURES = Counter("ic_stage_failures", "Attempts at a stage that ended with an error")

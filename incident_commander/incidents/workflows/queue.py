@@ -14,9 +14,10 @@ from typing import Literal, NamedTuple
 
 from prometheus_client import Gauge
 
-from ...domain.alert import SEVERITIES
-from ...domain.base import IncidentId
-from ...store.backlog import Waiting
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.base import IncidentId
+from incident_commander.core.store.repositories.backlog import Waiting
+
 from ..readings import Purpose, SharedReading
 
 PRECEDENCE_SECONDS = 5.0

@@ -7,8 +7,8 @@ from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Protocol
 
-from ...domain.base import IncidentId, Value
-from ...domain.usage import Cost
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.llm.usage import Cost
 
 _CALL_MAY = ", and the call may"
 

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from decimal import Decimal
 
-from ...domain.usage import Cost
+from incident_commander.core.llm.usage import Cost
 
 TokenPrice = Callable[[int, int, tuple[int, int]], Cost]
 """Returns the cost of input tokens and output tokens, given the input tokens read from and written to the cache."""

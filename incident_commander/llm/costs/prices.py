@@ -11,9 +11,9 @@ from typing import Annotated, Any, Literal
 
 from pydantic import BeforeValidator, Field, RootModel
 
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
-from ...domain.usage import Cost
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.llm.usage import Cost
 
 PRICES_FILE = Path(__file__).with_name("prices.toml")
 

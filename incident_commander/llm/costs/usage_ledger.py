@@ -3,9 +3,9 @@
 from datetime import datetime
 from decimal import Decimal
 
-from ...domain.base import IncidentId
-from ...domain.usage import ENDPOINT_SERVICES, Usage
-from ...store import Database
+from incident_commander.core.base import IncidentId
+from incident_commander.core.llm.usage import ENDPOINT_SERVICES, Usage
+from incident_commander.core.store import Database
 
 UNCOUNTED_TOKENS = 8_000
 """The number of tokens that is charged to the daily budget if a response has no token counts.

@@ -3,9 +3,10 @@
 import asyncio
 import time
 
-from ...domain.base import JsonObject
-from ...domain.health import HealthRow
-from ...domain.texts.wording import exact_usd
+from incident_commander.core.base import JsonObject
+from incident_commander.core.health import HealthRow
+from incident_commander.core.texts.wording import exact_usd
+
 from ..chat import ANSWER, TOO_LITTLE_ROOM, Turn, TurnRequest
 from ..reasoner import CallFailed, Reply, Unusable
 from .context_size import LEAST_TOKENS, Size

@@ -4,7 +4,8 @@ import re
 from dataclasses import dataclass, replace
 from typing import Any, Literal
 
-from ...domain.base import JsonObject
+from incident_commander.core.base import JsonObject
+
 from ..chat import TurnRequest
 from .reasoning_blocks import encoded, for_model, is_returned, without_reasoning
 

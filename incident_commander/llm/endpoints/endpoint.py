@@ -10,8 +10,8 @@ from urllib.parse import parse_qsl, urlsplit
 
 from pydantic import JsonValue
 
-from ...domain.settings import BadSettings, Settings
-from ...domain.usage import EndpointService
+from incident_commander.core.llm.usage import EndpointService
+from incident_commander.core.settings import BadSettings, Settings
 
 ANTHROPIC_URL = "https://api.anthropic.com"
 _AZURE_HOST = re.compile(r"\.(openai|cognitiveservices|services\.ai)\.azure\.(com|us|cn)$")

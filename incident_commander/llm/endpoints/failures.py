@@ -3,10 +3,10 @@
 import re
 from dataclasses import dataclass, field
 
-from ..account_limits import AccountLimit, account_limit_in
 from ..investigation.citations import printable
 from ..masking import Masks
 from ..reasoner import CallFailed
+from .account_limits import AccountLimit, account_limit_in
 from .endpoint import Endpoint
 
 _OVERFLOW = re.compile(

@@ -9,7 +9,8 @@ from typing import Any
 from pydantic import JsonValue
 from pydantic_core import from_json
 
-from ...domain.base import JsonObject
+from incident_commander.core.base import JsonObject
+
 from ..chat import ANSWER, ToolUse, TurnRequest
 
 _INSTRUCTIONS = (

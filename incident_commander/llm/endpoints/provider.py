@@ -7,20 +7,21 @@ from dataclasses import replace
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any
 
-from ...domain.base import utc_now
-from ...domain.usage import UNPRICED, Cost
+from incident_commander.core.base import utc_now
+from incident_commander.core.llm.usage import UNPRICED, Cost
+
 from ..chat import CUT_REASONS, ToolUse, Turn, TurnRequest, digest, estimated_tokens
 from ..costs.funds import TokenPrice
 from ..costs.prices import Prices
 from ..models import ModelTask
 from ..reasoner import CallFailed, Candidate, Reply, Unusable
-from ..retries import is_brief_response, retry_after_seconds
 from .context_size import ContextSize
 from .dialect import SAFE_OUTPUT_TOKENS, Dialect, verbatim
 from .endpoint import Endpoint
 from .failures import Refused, explained
 from .http import certificates
 from .json_calls import call_in, parsed, without_thinking
+from .retries import is_brief_response, retry_after_seconds
 
 if TYPE_CHECKING:
     from .streams import Streamed

@@ -11,7 +11,7 @@ three forms:
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ...domain.base import JsonObject
+from incident_commander.core.base import JsonObject
 
 _MESSAGE_FIELDS = ("reasoning_content", "reasoning", "reasoning_details", "thinking_blocks", "extra_content")
 """The fields of DeepSeek and llama.cpp, of vLLM and Ollama, of OpenRouter, of LiteLLM, and of Gemini."""

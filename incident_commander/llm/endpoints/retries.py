@@ -7,8 +7,9 @@ from collections.abc import Mapping
 from datetime import UTC
 from email.utils import parsedate_to_datetime
 
-from ..aws.errors import AwsError, NoAnswer, ServerFault, Throttled, Unreachable
-from ..domain.base import utc_now
+from incident_commander.core.aws.sdk.errors import AwsError, NoAnswer, ServerFault, Throttled, Unreachable
+from incident_commander.core.base import utc_now
+
 from .account_limits import account_limit_in
 
 MAX_RETRIES = 6

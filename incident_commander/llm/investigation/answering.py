@@ -8,10 +8,11 @@ from dataclasses import dataclass, replace
 from pydantic import BaseModel, Field, ValidationError
 from pydantic_core import from_json
 
-from ...domain.base import JsonObject
-from ...domain.model_investigation import Citation, Step
-from ...domain.questions import Exchange, Fact, Inquiry, ModelReply, Statement
-from ...domain.reasoning import Asked
+from incident_commander.core.base import JsonObject
+from incident_commander.core.llm.investigation import Citation, Step
+from incident_commander.core.llm.questions import Exchange, Fact, Inquiry, ModelReply, Statement
+from incident_commander.core.llm.requests import Asked
+
 from ..chat import Chat
 from ..masking import Masks
 from ..ports import Guard

@@ -6,8 +6,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from decimal import Decimal
 
-from ...domain.base import ServiceName
-from ...domain.model_investigation import Citation
+from incident_commander.core.base import ServiceName
+from incident_commander.core.llm.investigation import Citation
+
 from ..figures import figures
 from ..masking import Masks
 from ..prompts import marked

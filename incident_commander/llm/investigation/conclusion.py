@@ -7,13 +7,14 @@ from typing import Annotated
 
 from pydantic import BaseModel, BeforeValidator, Field
 
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind
-from ...domain.model_investigation import Citation, Conclusion, Confidence, Outcome, SuggestedCause
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.llm.investigation import Citation, Conclusion, Confidence, Outcome, SuggestedCause
+
 from ..prompts import request_text
+from .briefing.overview import Overview
 from .citations import SHORTEST_QUOTE, Checked, Shown
 from .conversation import Participants, Question, Rejected, ask, reject_invented
-from .overview import Overview
 
 MOST_CAUSES = 3
 MAX_TITLE_LENGTH, MAX_SUMMARY_LENGTH = 120, 300

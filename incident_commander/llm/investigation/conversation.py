@@ -12,10 +12,11 @@ from typing import Generic, TypeVar
 
 from pydantic import BaseModel, JsonValue, ValidationError
 
-from ...domain.base import JsonObject
-from ...domain.model_investigation import Step
-from ...domain.reasoning import Answered, Asked
-from ...domain.texts.wording import as_sentence, paragraph
+from incident_commander.core.base import JsonObject
+from incident_commander.core.llm.investigation import Step
+from incident_commander.core.llm.requests import Answered, Asked
+from incident_commander.core.texts.wording import as_sentence, paragraph
+
 from ..chat import ANSWER, TOO_LITTLE_ROOM, Chat, Turn, TurnRequest
 from ..converse import with_texts
 from ..costs.budget import is_too_large

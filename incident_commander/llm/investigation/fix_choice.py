@@ -8,10 +8,11 @@ from typing import Annotated
 
 from pydantic import BaseModel, BeforeValidator, Field
 
-from ...domain.model_investigation import Citation, ModelFix, ModelInvestigation, Step, SuggestedCause
-from ...domain.plan import Action
-from ...domain.possible_fixes import MeasuredFact, PossibleFix, PossibleFixes
-from ...domain.texts.wording import full_stop, plan_text
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.fixes.possible_fixes import MeasuredFact, PossibleFix, PossibleFixes
+from incident_commander.core.llm.investigation import Citation, ModelFix, ModelInvestigation, Step, SuggestedCause
+from incident_commander.core.texts.wording import full_stop, plan_text
+
 from ..prompts import request_text
 from .citations import LONGEST_LINE, Section, Shown, printable
 from .conversation import Participants, Question, Rejected, ask, reject_invented

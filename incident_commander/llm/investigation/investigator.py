@@ -6,19 +6,20 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Self
 
-from ...domain.alert import Alert
-from ...domain.base import utc_now
-from ...domain.findings import Diagnosis
-from ...domain.model_investigation import TOOL_UNAVAILABLE, ModelInvestigation, Step
-from ...domain.reasoning import Asked
-from ...domain.texts.model_texts import conclusion_text
-from ...domain.usage import Usage
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import utc_now
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.llm.investigation import TOOL_UNAVAILABLE, ModelInvestigation, Step
+from incident_commander.core.llm.requests import Asked
+from incident_commander.core.llm.usage import Usage
+from incident_commander.core.texts.model_texts import conclusion_text
+
 from ..chat import Chat
+from .briefing.overview import Overview
 from .citations import Section
 from .conclusion import conclude
 from .conversation import Allowance, Participants, why_unanswered
 from .fix_choice import ListFixes, with_fix
-from .overview import Overview
 from .team_knowledge import TeamKnowledge
 from .tools import Tool
 from .transcript import AnsweredQuestion

@@ -9,11 +9,12 @@ from datetime import datetime
 import numpy as np
 from pydantic import BaseModel, Field
 
-from ...domain.base import ServiceName
-from ...domain.ports import QueryFailed, QueryPort
-from ...domain.telemetry import MetricSeries, QueriedSeries, QueryResult, Window
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import QueryFailed, QueryPort
+from incident_commander.core.telemetry import MetricSeries, QueriedSeries, QueryResult, Window
+
+from .briefing.metric_lines import change_of, levels
 from .citations import Section
-from .metric_lines import change_of, levels
 from .source_queries import Minutes, QueryBudget, earlier_window
 from .tools import Tool, ToolError
 

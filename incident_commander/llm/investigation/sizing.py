@@ -3,7 +3,7 @@
 import json
 from collections.abc import Sequence
 
-from ...domain.base import JsonObject
+from incident_commander.core.base import JsonObject
 
 MOST_OPENING_BYTES, LEAST_OPENING_BYTES, MOST_RESULT_BYTES = 22_000, 1_000, 3_500
 MOST_ANSWER_TOKENS = 4_000

@@ -9,8 +9,9 @@ from typing import Annotated, Protocol
 
 from pydantic import Field
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Observations, Signal, Window
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Observations, Signal, Window
+
 from .tools import ToolError
 
 MAX_QUERIES = 8

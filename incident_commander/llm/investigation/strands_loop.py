@@ -18,7 +18,8 @@ from strands.types.content import Messages
 from strands.types.streaming import StreamEvent
 from strands.types.tools import ToolResult, ToolSpec, ToolUse
 
-from ...domain.base import JsonObject
+from incident_commander.core.base import JsonObject
+
 from ..chat import ANSWER
 from .turns import Turns
 

@@ -7,10 +7,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Self
 
-from ...domain.alert import Alert
-from ...domain.reasoning import Asked
-from ...domain.settings import Settings
-from ...domain.usage import Usage
+from incident_commander.core.alert import Alert
+from incident_commander.core.llm.requests import Asked
+from incident_commander.core.llm.usage import Usage
+from incident_commander.core.settings import Settings
+
 from ..ports import Retriever
 from .citations import Section
 from .mcp_tools.offering import offered

@@ -12,20 +12,21 @@ from typing import ClassVar, TypeVar
 import numpy as np
 from pydantic import BaseModel, Field
 
-from ...domain.base import ServiceName
-from ...domain.hosts import HostState
-from ...domain.telemetry import Change, LogRecord, MetricSeries, Observations, Signal, from_epoch
+from incident_commander.core.base import ServiceName
+from incident_commander.core.hosts import HostState
+from incident_commander.core.telemetry import Change, LogRecord, MetricSeries, Observations, Signal, from_epoch
+from incident_commander.platforms.hosts.tools.collecting import coverage_notes, facts_about
+from incident_commander.platforms.hosts.tools.facts import HostFact, machine_of
+
+from .briefing.coverage import SAMPLED_LOGS, SAMPLED_TRACES, time_range, true_gaps
+from .briefing.diffs import SHORT_DIFF_LINES, diff_lines
+from .briefing.log_groups import PREFIX, is_complaint, log_groups
+from .briefing.log_values import differences, differences_line
+from .briefing.metric_lines import LEAD_SECONDS, family_of, importance_of, levels, named, value_text, with_help
+from .briefing.object_lines import cluster_lines, resource_lines
+from .briefing.operations import compared_operations
 from .citations import MOST_LINES, Note, Section
-from .coverage import SAMPLED_LOGS, SAMPLED_TRACES, time_range, true_gaps
-from .diffs import SHORT_DIFF_LINES, diff_lines
-from .hosts.facts import HostFact, machine_of
-from .hosts.reading import coverage_notes, facts_about
-from .log_groups import PREFIX, is_complaint, log_groups
-from .log_values import differences, differences_line
 from .matching import matches_masked
-from .metric_lines import LEAD_SECONDS, family_of, importance_of, levels, named, value_text, with_help
-from .object_lines import cluster_lines, resource_lines
-from .operations import compared_operations
 from .source_queries import LiveSources, Minutes, QueryBudget, earlier_window
 from .tools import Tool, ToolError
 

@@ -3,15 +3,16 @@
 import time
 from collections.abc import Callable
 
-from ...domain.base import utc_now
-from ...domain.reasoning import Answered, Asked, Investigation, Situation, Suspicion
+from incident_commander.core.base import utc_now
+from incident_commander.core.llm.requests import Answered, Asked, Investigation, Situation, Suspicion
+
 from ..chat import MeteredChat, Provider
 from ..costs.budget import Budget
 from ..ports import Telemetry
 from ..reasoner import Reasoner
+from .briefing.overview import Overview
 from .citations import Section
 from .investigator import Investigator
-from .overview import Overview
 
 _MOST_SERVICES = 8
 

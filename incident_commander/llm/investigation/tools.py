@@ -6,7 +6,8 @@ from typing import Self, TypeVar
 
 from pydantic import BaseModel, JsonValue, ValidationError
 
-from ...domain.base import JsonObject
+from incident_commander.core.base import JsonObject
+
 from ..schemas import inlined
 from .citations import Section
 from .sizing import MOST_RESULT_BYTES

@@ -8,9 +8,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import takewhile
 
-from ...domain.base import JsonObject
-from ...domain.model_investigation import TOOL_UNAVAILABLE, ModelInvestigation, SuggestedCause
-from ...domain.texts.wording import plan_text
+from incident_commander.core.base import JsonObject
+from incident_commander.core.llm.investigation import TOOL_UNAVAILABLE, ModelInvestigation, SuggestedCause
+from incident_commander.core.texts.wording import plan_text
 
 _LEFT_OUT = "[The data of this question was left out, to save space.]"
 

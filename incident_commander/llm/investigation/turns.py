@@ -6,7 +6,8 @@ from typing import Protocol
 
 from pydantic import JsonValue
 
-from ...domain.base import JsonObject
+from incident_commander.core.base import JsonObject
+
 from ..chat import Turn
 
 

@@ -9,14 +9,15 @@ from typing import Literal
 import numpy as np
 from pydantic import BaseModel, Field, ValidationError
 
-from ..aws import Aws, AwsResponse
-from ..domain.base import utc_now
-from ..domain.reasoning import Answered, Asked
-from ..domain.texts.messages import first_mistake
-from .answer_cache import AnswerCache
-from .costs.prices import Prices
-from .masking import Masks
-from .reasoner import Candidate, Counted, Reasoner, Reply, Unusable
+from incident_commander.core.aws.sdk import Aws, AwsResponse
+from incident_commander.core.base import utc_now
+from incident_commander.core.llm.requests import Answered, Asked
+from incident_commander.core.texts.messages import first_mistake
+
+from ..answer_cache import AnswerCache
+from ..costs.prices import Prices
+from ..masking import Masks
+from ..reasoner import Candidate, Counted, Reasoner, Reply, Unusable
 from .vectors import Vectors, hashed
 
 TITAN = "amazon.titan-embed-text-v2:0"

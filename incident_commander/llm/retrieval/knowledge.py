@@ -5,12 +5,13 @@ from typing import TypeVar
 
 from pydantic import Field, JsonValue
 
-from ..aws import Aws, AwsResponse, Camel
-from ..domain.base import UtcDatetime
-from ..domain.reasoning import Answered, Asked, Knowledge, Passage
+from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
+from incident_commander.core.base import UtcDatetime
+from incident_commander.core.llm.requests import Answered, Asked, Knowledge, Passage
+
+from ..masking import Masks
+from ..reasoner import Candidate, Reasoner, Reply, Unusable
 from .library import Documents, best
-from .masking import Masks
-from .reasoner import Candidate, Reasoner, Reply, Unusable
 
 T = TypeVar("T")
 

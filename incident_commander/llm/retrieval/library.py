@@ -6,8 +6,9 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 
-from ..domain.files.text import plain_text
-from ..domain.reasoning import Asked, Passage
+from incident_commander.core.files.text import plain_text
+from incident_commander.core.llm.requests import Asked, Passage
+
 from .vectors import words
 
 Documents = Callable[[Asked], Awaitable[Sequence[Passage]]]

@@ -9,15 +9,16 @@ from dataclasses import dataclass
 
 from pydantic import Field, JsonValue
 
-from ..aws import Aws, AwsResponse, Camel
-from ..domain.base import ServiceName
-from ..domain.reasoning import Answered, Asked, MemoryStored, Outcome, Passage
-from ..domain.usage import UNPRICED
-from ..store import Database
-from .costs.prices import Prices
+from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
+from incident_commander.core.base import ServiceName
+from incident_commander.core.llm.requests import Answered, Asked, MemoryStored, Outcome, Passage
+from incident_commander.core.llm.usage import UNPRICED
+from incident_commander.core.store import Database
+
+from ..costs.prices import Prices
+from ..masking import Masks
+from ..reasoner import Candidate, Reasoner, Reply, Unusable
 from .library import best
-from .masking import Masks
-from .reasoner import Candidate, Reasoner, Reply, Unusable
 
 SECONDS = 20.0
 AGENT_SECONDS = 60.0

@@ -4,8 +4,9 @@ from dataclasses import dataclass
 
 from pydantic import Field
 
-from ...aws import Aws, AwsResponse, Camel
-from ...domain.usage import AiService
+from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
+from incident_commander.core.llm.usage import AiService
+
 from ..models import Models
 from .parts import Pause, Step, ready, step_of, token
 from .wanted import Wanted

@@ -7,8 +7,9 @@ from datetime import datetime
 
 from pydantic import Field
 
-from ...aws import Aws, AwsResponse, Camel, Pascal, Rejected
-from ...domain.usage import AiService
+from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel, Pascal, Rejected
+from incident_commander.core.llm.usage import AiService
+
 from .parts import Document, Step, StepState, step_of, token
 from .wanted import Wanted
 

@@ -7,10 +7,10 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal, Protocol
 
-from ...aws import AwsError, Denied
-from ...domain.base import Value
-from ...domain.permission import Statement
-from ...domain.usage import AiService
+from incident_commander.core.aws.permission import Statement
+from incident_commander.core.aws.sdk import AwsError, Denied
+from incident_commander.core.base import Value
+from incident_commander.core.llm.usage import AiService
 
 StepState = Literal["there", "missing", "made", "cannot", "failed"]
 LOOKS = 60

@@ -5,8 +5,8 @@ from typing import Literal
 
 from pydantic import Field
 
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
 
 WANTED_FILE = Path(__file__).with_name("wanted.toml")
 

@@ -4,7 +4,7 @@ import re
 from dataclasses import dataclass, field
 from typing import Literal
 
-from ...domain.phone_numbers import PUNCTUATION, normalise_number
+from incident_commander.core.oncall.phone_numbers import PUNCTUATION, normalise_number
 
 Method = Literal["email", "sms", "call"]
 

@@ -3,7 +3,8 @@
 import asyncio
 from collections.abc import Sequence
 
-from ...domain.event import Update
+from incident_commander.core.event import Update
+
 from .channel import TIMEOUT_SECONDS, Message, channels_of
 
 

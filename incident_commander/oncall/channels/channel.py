@@ -15,7 +15,8 @@ from apprise.common import OverflowMode
 from apprise.plugins.email import NotifyEmail
 from apprise.plugins.pushover import NotifyPushover, PushoverPriority
 
-from ...domain.alert import Severity
+from incident_commander.core.alert import Severity
+
 from .answers import observed
 from .followups import followup, pushover_tag
 from .message import COMMAND, LINK, NO_COMMAND, fits, fitted

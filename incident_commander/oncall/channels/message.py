@@ -14,7 +14,7 @@ from apprise.plugins.wechat import NotifyWeChat
 from apprise.plugins.wecombot import NotifyWeComBot
 from apprise.plugins.workflows import NotifyWorkflows
 
-from ...domain.alert import Severity
+from incident_commander.core.alert import Severity
 
 SMS_CHARACTERS = 500
 """A service is treated like SMS if its length limit is at most this many characters.

@@ -7,8 +7,8 @@ from urllib.parse import urlsplit
 import httpx
 from pydantic import SecretStr, TypeAdapter, ValidationError
 
-from ...domain.base import JsonObject
-from ...domain.health import HealthRow
+from incident_commander.core.base import JsonObject
+from incident_commander.core.health import HealthRow
 
 TIMEOUT_SECONDS = 10.0
 REPLIES_HOST = "hooks.slack.com"

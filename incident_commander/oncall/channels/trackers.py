@@ -11,9 +11,10 @@ from urllib.parse import urlsplit
 import httpx
 from pydantic import AliasChoices, BaseModel, Field, JsonValue, RootModel, SecretStr, ValidationError
 
-from ...domain.base import JsonObject
-from ...domain.health import HealthRow
-from ...domain.settings import BadSettings, Settings
+from incident_commander.core.base import JsonObject
+from incident_commander.core.health import HealthRow
+from incident_commander.core.settings import BadSettings, Settings
+
 from .slack import is_secure
 
 TIMEOUT_SECONDS = 15.0

@@ -11,8 +11,9 @@ from xml.sax.saxutils import escape, quoteattr
 from apprise import NotifyBase
 from apprise.plugins.twilio import NotifyTwilio, TwilioMessageMode
 
-from ...domain.phone_numbers import comparison_key
-from ...domain.texts.wording import counted, one_line
+from incident_commander.core.oncall.phone_numbers import comparison_key
+from incident_commander.core.texts.wording import counted, one_line
+
 from .message import Message, Prompt, cut
 
 API_HOST = "api.twilio.com"

@@ -9,9 +9,9 @@ from typing import Self
 
 from pydantic import Field, model_validator
 
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
-from ...domain.notification import PageOutcome
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.oncall.notification import PageOutcome
 
 OPTED_OUT, ACCOUNT_SUSPENDED, TRIAL_ACCOUNT = "21610", "20005", "10002"
 

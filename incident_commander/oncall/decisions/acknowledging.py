@@ -3,13 +3,14 @@
 from collections.abc import Collection, Sequence
 from datetime import UTC, datetime
 
-from ...domain.base import IncidentId
-from ...domain.event import EventKind
-from ...domain.incident import Incident
-from ...domain.notification import Delivery, Notification, NotifiedState
-from ...domain.reason_codes import coded_reason
-from ...domain.record import reopens
-from ...store import Database, Unit
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import EventKind
+from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.notification import Delivery, Notification, NotifiedState
+from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.record import reopens
+from incident_commander.core.store import Database, Unit
+
 from .updates import ENDED
 
 NEWEST_EVENTS = 100

@@ -4,16 +4,23 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
-from ...domain.alert import URGENT, Severity
-from ...domain.approval_options import OPTION_EVENTS
-from ...domain.event import EventKind
-from ...domain.incident import Incident
-from ...domain.model_opinion import ModelOpinion
-from ...domain.notification import NAMED_PREFIX, Delivery, EscalationStep, Notification, NotifiedState
-from ...domain.record import IncidentRecord
-from ...domain.responders import ResponderRequest
-from ...domain.texts.model_texts import for_message
-from ...store import Unit
+from incident_commander.core.alert import URGENT, Severity
+from incident_commander.core.event import EventKind
+from incident_commander.core.fixes.approval_options import OPTION_EVENTS
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.opinion import ModelOpinion
+from incident_commander.core.oncall.notification import (
+    NAMED_PREFIX,
+    Delivery,
+    EscalationStep,
+    Notification,
+    NotifiedState,
+)
+from incident_commander.core.oncall.responders import ResponderRequest
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Unit
+from incident_commander.core.texts.model_texts import for_message
+
 from ..incident_text import (
     OtherAlerts,
     body_of,

@@ -3,8 +3,9 @@
 from collections.abc import Collection
 from datetime import datetime
 
-from ...domain.approval_options import shown_options
-from ...domain.record import IncidentRecord
+from incident_commander.core.fixes.approval_options import shown_options
+from incident_commander.core.record import IncidentRecord
+
 from ..routes.directory import Recipient
 from ..routes.routing import Routing
 from .fallback import on_call

@@ -6,8 +6,9 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from math import inf
 
-from ...domain.alert import SEVERITIES, URGENT, Severity, is_worse
-from ...domain.manual import Silence
+from incident_commander.core.alert import SEVERITIES, URGENT, Severity, is_worse
+from incident_commander.core.fixes.manual import Silence
+
 from ..routes.routing import Routing
 from ..routes.routing_file import Route
 from ..silenced import covers

@@ -7,12 +7,13 @@ from datetime import datetime
 from functools import lru_cache
 from typing import NamedTuple, cast
 
-from ...domain.alert import DECLARED_SOURCE, REPLACED_SERVICE, Severity
-from ...domain.base import JsonObject
-from ...domain.masking import ORIGINALS
-from ...ingest.heartbeats import has_test_labels
-from ...ingest.identity import identify
-from ...ingest.stages import places_of
+from incident_commander.alerts.heartbeats import has_test_labels
+from incident_commander.alerts.naming.identity import identify
+from incident_commander.alerts.naming.stages import places_of
+from incident_commander.core.alert import DECLARED_SOURCE, REPLACED_SERVICE, Severity
+from incident_commander.core.base import JsonObject
+from incident_commander.core.privacy.masking import ORIGINALS
+
 from ..matching import ENVIRONMENTS, SERVICES, Matcher, RouteCriteria
 from ..sent_fields import TEAM
 

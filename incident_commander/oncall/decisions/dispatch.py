@@ -4,17 +4,18 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from ...domain.alert import SEVERITIES
-from ...domain.base import IncidentId, JsonObject
-from ...domain.event import PAGER
-from ...domain.incident import Incident
-from ...domain.manual import Silence
-from ...domain.model_opinion import ModelOpinion, reportable
-from ...domain.notification import IncidentEscalations, Notification, NotifiedState
-from ...ingest.titles import follow_alert, is_about
-from ...store import Unit
-from ...store.manual_changes import append
-from ...store.responders import record_unanswered
+from incident_commander.alerts.grouping.titles import follow_alert, is_about
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.event import PAGER
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.opinion import ModelOpinion, reportable
+from incident_commander.core.oncall.notification import IncidentEscalations, Notification, NotifiedState
+from incident_commander.core.store import Unit
+from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.responders import record_unanswered
+
 from ..delivery.publishing import publish
 from ..routes.routing import Routing
 from ..trial_mode.rehearsal import Rehearsal

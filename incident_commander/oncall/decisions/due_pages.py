@@ -3,10 +3,11 @@
 from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime
 
-from ...domain.alert import URGENT
-from ...domain.incident import Incident
-from ...domain.manual import Silence
-from ...domain.notification import Escalation, IncidentEscalations, NotifiedState
+from incident_commander.core.alert import URGENT
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.notification import Escalation, IncidentEscalations, NotifiedState
+
 from ..routes.routing import Routing, first_channels
 from .attention import (
     RouteAlerts,

@@ -3,8 +3,9 @@
 from collections.abc import Sequence
 from datetime import datetime
 
-from ...domain.base import IncidentId
-from ...store import Unit
+from incident_commander.core.base import IncidentId
+from incident_commander.core.store import Unit
+
 from ..delivery.publishing import of_installation
 from ..routes.routing import Routing
 from .dispatch import Dispatch

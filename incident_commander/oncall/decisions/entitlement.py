@@ -6,11 +6,12 @@ An alert is a person's own if their role covers its service, or if its escalatio
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
-from ...access.rights import Forbidden
-from ...domain.alert import Severity, is_worse
-from ...domain.base import Fingerprint, IncidentId
-from ...domain.texts.messages import some_of
-from ...store import Database
+from incident_commander.core.access.rights import Forbidden
+from incident_commander.core.alert import Severity, is_worse
+from incident_commander.core.base import Fingerprint, IncidentId
+from incident_commander.core.store import Database
+from incident_commander.core.texts.messages import some_of
+
 from ..routes.routing import NOBODY, Routing
 from .due_pages import page
 from .histories import paging_inputs

@@ -7,7 +7,8 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from itertools import count
 
-from ...domain.notification import PageOutcome, QueuedPage
+from incident_commander.core.oncall.notification import PageOutcome, QueuedPage
+
 from ..routes.routing import Chain, Contact, Recipient, Step
 
 CLOCK_TOLERANCE = timedelta(seconds=30)

@@ -4,14 +4,15 @@ from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
-from ...domain.alert import Alert
-from ...domain.base import IncidentId
-from ...domain.incident import Incident
-from ...domain.manual import Silence
-from ...domain.notification import Delivery, NotifiedState
-from ...ingest.events import alert_payload
-from ...ingest.identity import identify
-from ...store.paging import Fact
+from incident_commander.alerts.grouping.events import alert_payload
+from incident_commander.alerts.naming.identity import identify
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.notification import Delivery, NotifiedState
+from incident_commander.core.store.repositories.paging import Fact
+
 from ..delivery.attempts import with_result
 from ..routes.routing import Routing
 from ..routes.routing_file import Route

@@ -3,7 +3,8 @@
 from collections.abc import Collection, Iterable, Sequence
 from datetime import datetime, timedelta
 
-from ...domain.notification import QueuedPage
+from incident_commander.core.oncall.notification import QueuedPage
+
 from ..routes.directory import Recipient
 from ..routes.routing import Chain, RouteCriteria, Routing, Step
 from ..routes.routing_file import Route

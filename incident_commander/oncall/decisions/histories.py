@@ -5,13 +5,14 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from datetime import datetime
 
-from ...domain.base import IncidentId
-from ...domain.event import INSTALLATION
-from ...domain.incident import Incident
-from ...domain.manual import Silence
-from ...domain.notification import NotifiedState
-from ...store import Database, Unit
-from ...store.paging import Fact
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.notification import NotifiedState
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.repositories.paging import Fact
+
 from ..matching import Matcher
 from ..routes.routing import Routing
 from ..routes.routing_file import RoutingFile

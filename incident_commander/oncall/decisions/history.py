@@ -6,18 +6,19 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import cast
 
-from ...domain.alert import URGENT, Severity, is_worse
-from ...domain.base import Digest, Fingerprint, JsonObject
-from ...domain.event import PAGER, EventKind
-from ...domain.findings import Diagnosis, Hypothesis
-from ...domain.incident import ACKNOWLEDGER
-from ...domain.manual import Silence
-from ...domain.model_investigation import ModelInvestigation
-from ...domain.model_opinion import ModelOpinion, opinion_of
-from ...domain.reason_codes import coded_reason
-from ...domain.responders import RESPONDER_EVENTS, ResponderRequest
-from ...domain.texts.fault_texts import cause_words
-from ...store.paging import Fact
+from incident_commander.core.alert import URGENT, Severity, is_worse
+from incident_commander.core.base import Digest, Fingerprint, JsonObject
+from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
+from incident_commander.core.event import PAGER, EventKind
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.incident import ACKNOWLEDGER
+from incident_commander.core.llm.investigation import ModelInvestigation
+from incident_commander.core.llm.opinion import ModelOpinion, opinion_of
+from incident_commander.core.oncall.responders import RESPONDER_EVENTS, ResponderRequest
+from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.store.repositories.paging import Fact
+from incident_commander.core.texts.fault_texts import cause_words
+
 from .conditions import Condition as Condition
 from .conditions import Conditions
 from .responsibility import Acknowledgement, Assignment, Responsibility, Scope

@@ -11,11 +11,12 @@ stored like an escalation so that failed deliveries are noted in it:
 from collections.abc import Collection, Iterable, Sequence
 from datetime import datetime, timedelta
 
-from ...domain.alert import SEVERITIES, URGENT
-from ...domain.incident import Incident
-from ...domain.manual import Silence
-from ...domain.notification import NAMED_PREFIX, Escalation, EscalationStep, NotifiedState
-from ...domain.slack_names import find_aliases
+from incident_commander.core.alert import SEVERITIES, URGENT
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.notification import NAMED_PREFIX, Escalation, EscalationStep, NotifiedState
+from incident_commander.core.oncall.slack_names import find_aliases
+
 from ..routes.routing import Chain, Routing, Step, first_channels
 from .addressing import JUST_PAGED, Envelope
 from .escalation import ChainProgress, ChannelToPage, walk

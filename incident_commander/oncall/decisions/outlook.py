@@ -4,15 +4,16 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from ...domain.alert import URGENT, Alert, Severity
-from ...domain.base import Fingerprint, IncidentId
-from ...domain.manual import Silence
-from ...domain.slack_names import find_aliases
-from ...domain.texts import wording as text
-from ...domain.texts.messages import some_of
-from ...ingest.events import alert_payload
-from ...store import Database
-from ...store.trial_mode import active_trial_mode
+from incident_commander.alerts.grouping.events import alert_payload
+from incident_commander.core.alert import URGENT, Alert, Severity
+from incident_commander.core.base import Fingerprint, IncidentId
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.oncall.slack_names import find_aliases
+from incident_commander.core.store import Database
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.messages import some_of
+
 from ..routes.routing import Chain, Routing
 from ..silenced import covers
 from .conditions import Condition, Conditions

@@ -4,7 +4,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from ...domain.notification import Escalation, EscalationStep, IncidentEscalations, QueuedPage
+from incident_commander.core.oncall.notification import Escalation, EscalationStep, IncidentEscalations, QueuedPage
+
 from .attention import RouteAlerts
 from .escalation import ChannelToPage
 from .history import Condition, Episode

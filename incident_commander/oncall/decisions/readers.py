@@ -4,9 +4,10 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 
-from ...domain.concealment import conceal_events
-from ...domain.log_access import LogAccess, limit_logs_to
-from ...domain.record import IncidentRecord
+from incident_commander.core.privacy.concealment import conceal_events
+from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
+from incident_commander.core.record import IncidentRecord
+
 from ..routes.routing import Routing
 from .addressing import Envelope
 

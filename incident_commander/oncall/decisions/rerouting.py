@@ -3,11 +3,12 @@
 import asyncio
 from datetime import datetime
 
-from ...domain.base import IncidentId
-from ...domain.texts.messages import some_of
-from ...domain.texts.wording import counted, listed
-from ...store import Database, Unit
-from ...store.trial_mode import active_trial_mode
+from incident_commander.core.base import IncidentId
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.wording import counted, listed
+
 from ..routes.routing import Routing
 from .due_pages import page
 from .histories import paging_inputs

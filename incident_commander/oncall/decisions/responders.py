@@ -4,8 +4,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ...domain.notification import Escalation
-from ...domain.responders import ResponderRequest
+from incident_commander.core.oncall.notification import Escalation
+from incident_commander.core.oncall.responders import ResponderRequest
+
 from ..routes.routing import Chain, Recipient, Routing, first_channels
 from .escalation import ChainProgress, walk
 

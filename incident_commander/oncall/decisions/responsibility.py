@@ -3,8 +3,9 @@
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from ...domain.base import Value
-from ...domain.manual import Silence
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.manual import Silence
+
 from .conditions import Condition
 
 

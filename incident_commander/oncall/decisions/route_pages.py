@@ -3,9 +3,10 @@
 from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime, timedelta
 
-from ...domain.alert import URGENT, is_worse
-from ...domain.incident import Incident
-from ...domain.notification import Escalation, IncidentEscalations, NotifiedState, QueuedPage
+from incident_commander.core.alert import URGENT, is_worse
+from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.notification import Escalation, IncidentEscalations, NotifiedState, QueuedPage
+
 from ..routes.routing import Chain, Routing, first_channels
 from .attention import RouteAlerts, rank
 from .escalation import ChainProgress, ChannelToPage, walk

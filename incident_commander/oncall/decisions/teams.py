@@ -3,8 +3,9 @@
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 
-from ...domain.base import IncidentId
-from ...store import Database
+from incident_commander.core.base import IncidentId
+from incident_commander.core.store import Database
+
 from ..routes.routing import Routing
 from .attention import RouteAlerts, wakes_somebody
 from .fallback import FALLBACK

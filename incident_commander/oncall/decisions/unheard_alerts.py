@@ -8,9 +8,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from ...domain.alert import URGENT, is_worse
-from ...domain.incident import Incident
-from ...domain.manual import Silence
+from incident_commander.core.alert import URGENT, is_worse
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.incident import Incident
+
 from ..routes.routing import Routing
 from ..routes.routing_file import Route
 from ..silenced import covers

@@ -3,10 +3,11 @@
 from dataclasses import dataclass
 from datetime import datetime
 
-from ...domain.base import IncidentId
-from ...domain.notification import Delivery, EscalationStep
-from ...store import Database
-from ...store.trial_mode import active_trial_mode
+from incident_commander.core.base import IncidentId
+from incident_commander.core.oncall.notification import Delivery, EscalationStep
+from incident_commander.core.store import Database
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+
 from ..delivery.attempts import with_result
 from ..routes.routing import Routing
 from .due_pages import page

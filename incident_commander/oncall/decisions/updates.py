@@ -5,9 +5,10 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Literal
 
-from ...domain.alert import SEVERITIES, URGENT, Severity, is_worse
-from ...domain.incident import Incident, IncidentStatus
-from ...domain.notification import NotifiedState, Phase
+from incident_commander.core.alert import SEVERITIES, URGENT, Severity, is_worse
+from incident_commander.core.incident import Incident, IncidentStatus
+from incident_commander.core.oncall.notification import NotifiedState, Phase
+
 from .history import Episode, History
 
 Change = Literal[

@@ -8,14 +8,15 @@ import time
 from collections.abc import Callable, Hashable, Iterable
 from datetime import datetime, timedelta
 
-from ...domain.alert import SEVERITIES, URGENT, Severity
-from ...domain.base import IncidentId
-from ...domain.incident import Incident
-from ...domain.message_text import MessageText
-from ...domain.notification import NotifiedState
-from ...domain.trial_mode import TrialMode
-from ...store import Database, Unit, is_unavailable
-from ...store.trial_mode import active_trial_mode
+from incident_commander.core.alert import SEVERITIES, URGENT, Severity
+from incident_commander.core.base import IncidentId
+from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.message_text import MessageText
+from incident_commander.core.oncall.notification import NotifiedState
+from incident_commander.core.oncall.trial_mode import TrialMode
+from incident_commander.core.store import Database, Unit, is_unavailable
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+
 from ..routes.routing import Routing
 from ..trial_mode.holding import add_rehearsal
 from ..trial_mode.rehearsal import rehearse

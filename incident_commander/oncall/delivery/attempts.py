@@ -3,10 +3,11 @@
 from collections.abc import Collection
 from datetime import datetime, timedelta
 
-from ...domain.base import IncidentId
-from ...domain.incident import Incident
-from ...domain.notification import NAMED_PREFIX, Delivery, Notification, NotifiedState
-from ...store import Unit
+from incident_commander.core.base import IncidentId
+from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.notification import NAMED_PREFIX, Delivery, Notification, NotifiedState
+from incident_commander.core.store import Unit
+
 from ..channels import Channel
 from ..channels.answers import Refusal
 from .publishing import publish

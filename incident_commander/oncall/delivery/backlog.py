@@ -4,9 +4,10 @@ import time
 from collections import defaultdict
 from collections.abc import Collection
 
-from ...domain.base import IncidentId
-from ...domain.notification import Delivery, Notification
-from ...store import Unit
+from incident_commander.core.base import IncidentId
+from incident_commander.core.oncall.notification import Delivery, Notification
+from incident_commander.core.store import Unit
+
 from .batch import Waiting
 
 REREAD_SECONDS = 60.0

@@ -3,11 +3,12 @@
 from bisect import bisect_left
 from collections.abc import Callable, Collection, Mapping, Sequence
 
-from ...domain.alert import SEVERITIES
-from ...domain.base import IncidentId
-from ...domain.event import INSTALLATION
-from ...domain.notification import Delivery, Notification
-from ...domain.texts.wording import counted
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.oncall.notification import Delivery, Notification
+from incident_commander.core.texts.wording import counted
+
 from ..channels import Message
 from ..channels.message import MAX_NOTE_CHARACTERS, cut
 

@@ -12,12 +12,13 @@ from functools import partial
 from itertools import islice
 from weakref import WeakKeyDictionary
 
-from ...domain.base import IncidentId
-from ...domain.event import INSTALLATION
-from ...domain.notification import Delivery, Notification
-from ...store import Database
-from ...store.trial_mode import active_trial_mode
-from ...store.upkeep.outage import despite_outages
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.oncall.notification import Delivery, Notification
+from incident_commander.core.store import Database
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+from incident_commander.core.store.upkeep.outage import despite_outages
+
 from ..channels import Channel, Message
 from ..channels.answers import Refusal
 from ..channels.twilio_errors import has_known_cause

@@ -2,12 +2,12 @@
 
 from collections.abc import Mapping
 
-from ...domain.concealment import conceal_repeated_findings
-from ...domain.event import INSTALLATION
-from ...domain.log_access import LogAccess, limit_logs_to
-from ...domain.notification import Notification
-from ...domain.texts.redaction import find_contacts, redact_contacts
-from ...store import Database, Unit
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.oncall.notification import Notification
+from incident_commander.core.privacy.concealment import conceal_repeated_findings
+from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
+from incident_commander.core.privacy.redaction import find_contacts, redact_contacts
+from incident_commander.core.store import Database, Unit
 
 MAX_DIAGNOSES = 10
 """How many of an incident's newest diagnoses a waiting message is compared with."""

@@ -3,8 +3,9 @@
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
-from ...domain.base import IncidentId
-from ...domain.notification import Notification
+from incident_commander.core.base import IncidentId
+from incident_commander.core.oncall.notification import Notification
+
 from ..channels.answers import InternalError, RateLimit, Refusal
 from .attempts import GIVEN_UP_AFTER, is_due
 from .batch import MOST_TOGETHER, Waiting

@@ -4,10 +4,10 @@ import secrets
 from collections.abc import Sequence
 from datetime import datetime
 
-from ...domain.alert import URGENT, Severity
-from ...domain.event import INSTALLATION, NewEvent, Update
-from ...domain.notification import Delivery, Notification
-from ...store import Unit
+from incident_commander.core.alert import URGENT, Severity
+from incident_commander.core.event import INSTALLATION, NewEvent, Update
+from incident_commander.core.oncall.notification import Delivery, Notification
+from incident_commander.core.store import Unit
 
 EVERY_ROUND_UNTIL = 6
 """Every repeat of an escalation chain is recorded on the timeline, up to this number.

@@ -6,7 +6,8 @@ from datetime import datetime
 import httpx
 from pydantic import AliasPath, BaseModel, Field, SecretStr, ValidationError
 
-from ...domain.base import UtcDatetime
+from incident_commander.core.base import UtcDatetime
+
 from ..schedules.ical_events import MOST_SHIFTS, shifts_in
 from ..schedules.ical_text import split_calendar
 from ..schedules.shifts import AHEAD, BEHIND, CalendarShifts, CalendarUnreadable, Shift

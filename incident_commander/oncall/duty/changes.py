@@ -6,9 +6,10 @@ from datetime import datetime, timedelta
 from functools import cached_property
 from zoneinfo import ZoneInfo
 
-from ...domain.absence import Absence
-from ...domain.base import UtcDatetime, Value
-from ...domain.override import Override
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.oncall.absence import Absence
+from incident_commander.core.oncall.override import Override
+
 from ..routes.routing import Routing
 from ..schedules.turns import Turn, segments
 from ..schedules.wording import people_text, period_text, time_text

@@ -10,11 +10,12 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from ...domain.alert import SEVERITIES, Alert
-from ...domain.base import UtcDatetime, Value, utc_now
-from ...domain.incident import Incident
-from ...store import Database, Unit
-from ...store.trial_mode import active_trial_mode
+from incident_commander.core.alert import SEVERITIES, Alert
+from incident_commander.core.base import UtcDatetime, Value, utc_now
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+
 from ..routes.routing import RouteCriteria
 from ..schedules.model import LONGEST_TURN
 from ..schedules.wording import people_text, time_text

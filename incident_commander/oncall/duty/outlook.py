@@ -5,7 +5,8 @@ from bisect import bisect_right
 from collections.abc import Sequence
 from datetime import datetime
 
-from ...domain.override import Override
+from incident_commander.core.oncall.override import Override
+
 from ..routes.routing import Routing
 from ..routes.routing_file import Route
 from ..schedules.backup import Absence

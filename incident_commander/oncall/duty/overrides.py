@@ -6,13 +6,14 @@ from datetime import datetime
 
 from pydantic import Field
 
-from ...access.form_fields import Ahead, Line, Name
-from ...domain.base import UtcDatetime, Value, utc_now
-from ...domain.event import INSTALLATION
-from ...domain.override import Override
-from ...domain.texts.toml_text import nearest
-from ...store import Database
-from ...store.manual_changes import append
+from incident_commander.core.access.form_fields import Ahead, Line, Name
+from incident_commander.core.base import UtcDatetime, Value, utc_now
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.files.toml_text import nearest
+from incident_commander.core.oncall.override import Override
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import append
+
 from ..routes.routing import Routing
 from ..schedules.shifts import AHEAD
 from ..schedules.wording import people_text

@@ -14,8 +14,9 @@ from zoneinfo import ZoneInfo
 
 from pydantic import SecretStr
 
-from ...domain import absence as domain
-from ...domain.override import Override
+from incident_commander.core.oncall import absence as domain
+from incident_commander.core.oncall.override import Override
+
 from ..routes.routing_file import Person
 from ..schedules.backup import Absence, backup_covers, while_not_on_call
 from ..schedules.copies import load_copy, source_of, store_copy

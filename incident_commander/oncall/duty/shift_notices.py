@@ -11,7 +11,8 @@ from zoneinfo import ZoneInfo
 
 from pydantic import JsonValue
 
-from ...store import Database, Unit
+from incident_commander.core.store import Database, Unit
+
 from ..schedules.wording import period_text
 from ..service import Notifications
 from .changes import ShiftChange

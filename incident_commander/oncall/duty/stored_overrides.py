@@ -6,9 +6,9 @@ from datetime import datetime, timedelta
 
 from pydantic import TypeAdapter
 
-from ...domain.base import JsonObject
-from ...domain.override import Override
-from ...store import Unit
+from incident_commander.core.base import JsonObject
+from incident_commander.core.oncall.override import Override
+from incident_commander.core.store import Unit
 
 MAX_OVERRIDES = 5000
 """The maximum number of current and future overrides, across all schedules."""

@@ -6,10 +6,10 @@ import logging
 import secrets
 from dataclasses import dataclass, field
 
-from ...domain.event import INSTALLATION
-from ...store import Database, Unit
-from ...store.encrypted import EncryptedValues, Unreadable
-from ...store.manual_changes import append
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.encrypted import EncryptedValues, Unreadable
+from incident_commander.core.store.manual_changes import append
 
 _NAME = "on-call subscriptions"
 

@@ -5,12 +5,13 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import NamedTuple
 
-from ...domain.base import UtcDatetime, Value
-from ...domain.override import Override
-from ...paging.on_call.roster import OnCall
-from ...paging.routes.routing_file import RoutingFile
-from ...paging.schedules.model import Schedule
-from ...paging.schedules.turns import Cover, Turn, turns_of, turns_within
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.oncall.override import Override
+
+from ..duty.roster import OnCall
+from ..routes.routing_file import RoutingFile
+from ..schedules.model import Schedule
+from ..schedules.turns import Cover, Turn, turns_of, turns_within
 from . import model
 from .conversion.schedules import is_imported
 

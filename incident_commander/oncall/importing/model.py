@@ -7,9 +7,10 @@ that the tool gave them. A reference can point to an object that does not exist,
 from datetime import timedelta
 from typing import Literal
 
-from ...domain.alert import Severity
-from ...domain.base import UtcDatetime, Value
-from ...paging.channels.addresses import Method
+from incident_commander.core.alert import Severity
+from incident_commander.core.base import UtcDatetime, Value
+
+from ..channels.addresses import Method
 
 
 class Finding(Value):

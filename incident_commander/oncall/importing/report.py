@@ -6,9 +6,10 @@ from datetime import datetime
 from itertools import groupby
 from zoneinfo import ZoneInfo
 
-from ...domain.base import Value
-from ...domain.texts.wording import counted
-from ...paging.schedules.wording import people_text, period_text
+from incident_commander.core.base import Value
+from incident_commander.core.texts.wording import counted
+
+from ..schedules.wording import people_text, period_text
 from .comparison import Difference, ScheduleComparison
 from .model import Finding
 from .sources.source import COMPARED_PERIOD

@@ -10,17 +10,18 @@ from zoneinfo import ZoneInfo
 
 from pydantic import Field
 
-from ...domain.base import JsonObject, Value
-from ...domain.override import Override
-from ...domain.texts.messages import as_sentence
-from ...paging.on_call.changes import require_confirmation
-from ...paging.on_call.stored_overrides import stored_overrides
-from ...paging.on_call.threads import computed
-from ...paging.routes.documents import Document
-from ...paging.schedules.model import Schedule
-from ...store.encrypted import EncryptedValues
-from ..routes_editor import Outdated, ReadOnly, RoutesEditor, Unconfirmed
-from ..routes_review import Review
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.oncall.override import Override
+from incident_commander.core.store.encrypted import EncryptedValues
+from incident_commander.core.texts.messages import as_sentence
+
+from ..duty.changes import require_confirmation
+from ..duty.stored_overrides import stored_overrides
+from ..duty.threads import computed
+from ..routes.documents import Document
+from ..routes.editor import Outdated, ReadOnly, RoutesEditor, Unconfirmed
+from ..routes.review import Review
+from ..schedules.model import Schedule
 from .client import ImportFailed, connected
 from .comparison import LocalChanges, compare_schedule
 from .conversion.heartbeats import plan_heartbeats

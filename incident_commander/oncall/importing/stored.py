@@ -5,19 +5,20 @@ from datetime import datetime
 
 from pydantic import Field, TypeAdapter
 
-from ...domain.base import Value
-from ...domain.override import Override
-from ...domain.texts.wording import counted
-from ...ingest.opsgenie.definitions import definition_of
-from ...ingest.opsgenie.imported_heartbeats import (
+from incident_commander.alerts.opsgenie.definitions import definition_of
+from incident_commander.alerts.opsgenie.imported_heartbeats import (
     ImportedHeartbeat,
     heartbeats_by_name,
     imported_heartbeats,
     store_imported_heartbeats,
 )
-from ...paging.on_call.stored_overrides import store_overrides, stored_overrides
-from ...store import Database, Unit
-from ...store.encrypted import EncryptedValues
+from incident_commander.core.base import Value
+from incident_commander.core.oncall.override import Override
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.encrypted import EncryptedValues
+from incident_commander.core.texts.wording import counted
+
+from ..duty.stored_overrides import store_overrides, stored_overrides
 from .conversion.memory import Memory
 from .conversion.schedules import is_imported
 

@@ -4,8 +4,9 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Literal
 
-from ...domain.texts.wording import listed
-from ...store import Database
+from incident_commander.core.store import Database
+from incident_commander.core.texts.wording import listed
+
 from ..channels.addresses import Method, address_in
 from ..routes.routing_file import Person, RoutingFile
 from .stored import Address, Device, Stored

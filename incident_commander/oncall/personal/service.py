@@ -10,12 +10,13 @@ from functools import partial
 from typing import TypeVar
 from urllib.parse import urlsplit
 
-from ...access.accounts import record
-from ...access.identity import accounts_of
-from ...domain.event import PAGER
-from ...domain.settings import Settings
-from ...store import Database, Unit
-from ...store.accounts import Account as StoredAccount
+from incident_commander.core.access.accounts import record
+from incident_commander.core.access.identity import accounts_of
+from incident_commander.core.event import PAGER
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.repositories.accounts import Account as StoredAccount
+
 from ..channels import BadChannel, Channel, Message
 from ..channels.addresses import ContactAddress
 from ..channels.web_push import PushChannel, PushKey, PushSender, Subscription

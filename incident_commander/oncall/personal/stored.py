@@ -8,9 +8,10 @@ from hashlib import sha256
 
 from pydantic import TypeAdapter
 
-from ...store import Database, Unit
-from ...store.encrypted import EncryptedValues, Unreadable
-from ...store.personal_channels import encrypted_channels, put_encrypted_channels
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.encrypted import EncryptedValues, Unreadable
+from incident_commander.core.store.repositories.personal_channels import encrypted_channels, put_encrypted_channels
+
 from ..channels.web_push import PushKey, Subscription
 from .templates import Template
 

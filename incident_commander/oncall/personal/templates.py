@@ -7,7 +7,8 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 from urllib.parse import quote
 
-from ...domain.phone_numbers import PHONE_PATTERN
+from incident_commander.core.oncall.phone_numbers import PHONE_PATTERN
+
 from ..channels import BadChannel, Channel
 from ..channels.addresses import EMAIL_PATTERN, BadAddress, Method, normalised_recipient
 from ..channels.webhook_address import notification_url

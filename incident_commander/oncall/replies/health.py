@@ -1,8 +1,9 @@
 """Reports whether people can answer the pages that they get through Twilio."""
 
-from ...domain.health import HealthRow
-from ...domain.settings import Settings
-from ...domain.texts.messages import some_of
+from incident_commander.core.health import HealthRow
+from incident_commander.core.settings import Settings
+from incident_commander.core.texts.messages import some_of
+
 from ..routes.routing import Routing
 from .urls import incoming_texts_url
 

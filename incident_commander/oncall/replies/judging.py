@@ -4,11 +4,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from ...domain.alert import is_worse
-from ...domain.incident import Incident
-from ...domain.manual import Silence
-from ...domain.notification import NAMED_PREFIX, IncidentEscalations, NotifiedState
-from ...domain.responders import ResponderRequest
+from incident_commander.core.alert import is_worse
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.notification import NAMED_PREFIX, IncidentEscalations, NotifiedState
+from incident_commander.core.oncall.responders import ResponderRequest
+
 from ..decisions.due_pages import page
 from ..decisions.fallback import FALLBACK
 from ..decisions.history import Episode, History

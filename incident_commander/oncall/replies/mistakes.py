@@ -2,8 +2,9 @@
 
 from datetime import datetime, timedelta
 
-from ...domain.base import UtcDatetime, Value
-from ...store import Unit
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.store import Unit
+
 from .sent_pages import PREFIX, Expiring
 
 MAX_WRONG_CODES = 5

@@ -3,12 +3,13 @@
 from collections.abc import Collection, Iterable
 from datetime import datetime
 
-from ...domain.base import JsonObject
-from ...domain.event import PAGER
-from ...domain.notification import IncidentEscalations, PageOutcome, QueuedPage
-from ...domain.texts.messages import as_sentence
-from ...store import Unit
-from ...store.manual_changes import append
+from incident_commander.core.base import JsonObject
+from incident_commander.core.event import PAGER
+from incident_commander.core.oncall.notification import IncidentEscalations, PageOutcome, QueuedPage
+from incident_commander.core.store import Unit
+from incident_commander.core.store.manual_changes import append
+from incident_commander.core.texts.messages import as_sentence
+
 from ..channels.twilio_errors import DeliveryReport
 from .sent_pages import PagedIncident, SentPage
 

@@ -10,10 +10,11 @@ from typing import Literal
 
 from sqlalchemy.exc import SQLAlchemyError
 
-from ...domain.alert import SEVERITIES, Severity
-from ...domain.base import IncidentId, UtcDatetime, Value
-from ...domain.notification import EscalationStep, Notification
-from ...store import Database, Unit
+from incident_commander.core.alert import SEVERITIES, Severity
+from incident_commander.core.base import IncidentId, UtcDatetime, Value
+from incident_commander.core.oncall.notification import EscalationStep, Notification
+from incident_commander.core.store import Database, Unit
+
 from ..channels import Channel, Message
 from ..channels.message import Prompt
 from ..links import VALID_FOR

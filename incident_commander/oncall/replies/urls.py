@@ -3,7 +3,7 @@
 from ipaddress import ip_address
 from urllib.parse import urlsplit
 
-from ...domain.settings import Settings
+from incident_commander.core.settings import Settings
 
 TEXTS_PATH = "/api/twilio/texts"
 KEYS_PATH = "/api/twilio/keys"

@@ -9,8 +9,8 @@ from typing import Annotated
 
 from pydantic import AfterValidator, Field
 
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
 
 _DEVICE = "{device}"
 _MODEL_NUMBER = r"[a-z]?[0-9]{1,2}[a-z]?"

@@ -9,7 +9,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from itertools import takewhile
 
-from ...domain.alert import URGENT
+from incident_commander.core.alert import URGENT
+
 from ..matching import ENVIRONMENTS, SERVICES, RouteCriteria
 from ..sent_fields import TEAM
 from .routing_file import Route

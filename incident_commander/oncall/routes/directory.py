@@ -9,8 +9,9 @@ from itertools import islice
 from types import MappingProxyType
 from typing import Protocol
 
-from ...access.rights import Rights
-from ...domain.log_access import LogAccess
+from incident_commander.core.access.rights import Rights
+from incident_commander.core.privacy.log_access import LogAccess
+
 from ..channels.addresses import ContactAddress, Method, address_in
 from ..channels.channel import BadChannel, Channel, channels_of
 from .routing_file import RoutingFile

@@ -8,8 +8,9 @@ from typing import Any, cast
 
 from pydantic import BaseModel, ValidationError
 
-from ...domain.files.toml import explained
-from ...domain.hours import WeeklyHours
+from incident_commander.core.files.toml import explained
+from incident_commander.core.utilities.hours import WeeklyHours
+
 from ..schedules.model import Layer
 from .routing_file import RoutingError, RoutingFile
 

@@ -1,6 +1,7 @@
 """Warns of the phone numbers that do not fit their country's numbering plan. They are paged all the same."""
 
-from ...domain.phone_numbers import is_doubtful_number
+from incident_commander.core.oncall.phone_numbers import is_doubtful_number
+
 from .directory import Directory, Recipient
 from .unconnected import some_people
 

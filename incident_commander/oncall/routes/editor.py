@@ -7,29 +7,30 @@ from typing import Literal, NamedTuple
 
 from pydantic import Field
 
-from ..domain.base import JsonObject, Value
-from ..domain.event import INSTALLATION
-from ..domain.files.toml import TomlError, parse_toml
-from ..paging.channels.addresses import BadAddress, address_in
-from ..paging.decisions.rerouting import rerouting_warnings
-from ..paging.on_call.changes import Unconfirmed as Unconfirmed
-from ..paging.on_call.changes import require_confirmation
-from ..paging.on_call.notices import keep_quiet
-from ..paging.on_call.outlook import snapshot
-from ..paging.on_call.shift_notices import shift_notices, store_shift_notices
-from ..paging.on_call.stored_overrides import MAX_OVERRIDES, stored_overrides
-from ..paging.on_call.threads import computed
-from ..paging.routes.documents import PLACEHOLDER, Document, document_of, routes_of, toml_of, with_urls, without_urls
-from ..paging.routes.reloading import returned_routes_warning
-from ..paging.routes.routing_file import RoutingError, RoutingFile
-from ..paging.routes.stored import StoredRoutes, Version, encrypted, read_routes, stored_revision, write_routes
-from ..paging.service import Notifications
-from ..store import Database, Unit
-from ..store.manual_changes import append
-from .entries import NotSaved, channel_entry
-from .importing.stored import Imported, Undo, read_imported, write_imported
-from .routes_review import Preview as Preview
-from .routes_review import Review, review
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.files.toml import TomlError, parse_toml
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.manual_changes import append
+from incident_commander.web.setup.entries import NotSaved, channel_entry
+
+from ..channels.addresses import BadAddress, address_in
+from ..decisions.rerouting import rerouting_warnings
+from ..duty.changes import Unconfirmed as Unconfirmed
+from ..duty.changes import require_confirmation
+from ..duty.notices import keep_quiet
+from ..duty.outlook import snapshot
+from ..duty.shift_notices import shift_notices, store_shift_notices
+from ..duty.stored_overrides import MAX_OVERRIDES, stored_overrides
+from ..duty.threads import computed
+from ..importing.stored import Imported, Undo, read_imported, write_imported
+from ..service import Notifications
+from .documents import PLACEHOLDER, Document, document_of, routes_of, toml_of, with_urls, without_urls
+from .reloading import returned_routes_warning
+from .review import Preview as Preview
+from .review import Review, review
+from .routing_file import RoutingError, RoutingFile
+from .stored import StoredRoutes, Version, encrypted, read_routes, stored_revision, write_routes
 
 LONGEST_NAME = 64
 

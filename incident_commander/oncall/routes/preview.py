@@ -8,10 +8,11 @@ from itertools import accumulate
 
 from pydantic import Field
 
-from ...domain.alert import URGENT, Severity
-from ...domain.base import JsonObject, Value
-from ...domain.texts.wording import duration
-from ...ingest import parse_alertmanager
+from incident_commander.alerts import parse_alertmanager
+from incident_commander.core.alert import URGENT, Severity
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.texts.wording import duration
+
 from ..matching import RouteCriteria
 from .routing import Routing
 from .routing_file import Route, RoutingError

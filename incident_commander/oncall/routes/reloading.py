@@ -7,11 +7,12 @@ from collections.abc import Callable, Mapping
 from difflib import SequenceMatcher
 from pathlib import Path
 
-from ...domain.base import JsonObject, Value
-from ...domain.event import INSTALLATION, PAGER
-from ...domain.texts.messages import some_of
-from ...store import Database
-from ...store.manual_changes import append
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.event import INSTALLATION, PAGER
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import append
+from incident_commander.core.texts.messages import some_of
+
 from ..channels import BadChannel
 from .routing import Routing
 from .routing_file import RoutingError, RoutingFile, load_routing

@@ -4,8 +4,9 @@ from collections.abc import Iterable
 from dataclasses import replace
 from datetime import datetime
 
-from ...domain.alert import FORMER_SERVICE, Alert
-from ...domain.texts.wording import listed
+from incident_commander.core.alert import FORMER_SERVICE, Alert
+from incident_commander.core.texts.wording import listed
+
 from ..matching import RouteCriteria
 from .routing import Routing
 

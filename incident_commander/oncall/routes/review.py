@@ -6,17 +6,18 @@ from datetime import datetime
 
 from pydantic import Field
 
-from ..domain.base import Value
-from ..domain.override import Override
-from ..paging.channels import BadChannel
-from ..paging.on_call.backups import missing_backups
-from ..paging.on_call.changes import Comparison, ShiftChange
-from ..paging.routes.preview import Escalation, escalation_for, escalations, late_or_muted, risks
-from ..paging.routes.reloading import changes_between
-from ..paging.routes.routing import Routing
-from ..paging.routes.routing_file import RoutingError, RoutingFile
-from ..paging.routes.unconnected import some_people, unconnected_warning
-from ..store import Database
+from incident_commander.core.base import Value
+from incident_commander.core.oncall.override import Override
+from incident_commander.core.store import Database
+
+from ..channels import BadChannel
+from ..duty.backups import missing_backups
+from ..duty.changes import Comparison, ShiftChange
+from .preview import Escalation, escalation_for, escalations, late_or_muted, risks
+from .reloading import changes_between
+from .routing import Routing
+from .routing_file import RoutingError, RoutingFile
+from .unconnected import some_people, unconnected_warning
 
 MAX_LISTED = 200
 """How many changed shifts a preview lists, and how many effects on shifts and backups."""

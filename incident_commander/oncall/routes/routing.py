@@ -6,10 +6,11 @@ from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ...domain.alert import URGENT, Severity
+from incident_commander.core.alert import URGENT, Severity
+
 from ..channels.channel import Channel
+from ..duty.roster import WEEK, OnCall
 from ..matching import RouteCriteria as RouteCriteria
-from ..on_call.roster import WEEK, OnCall
 from .choosing import routes_for
 from .directory import NO_SENDERS, Account, Directory, Senders
 from .directory import Contact as Contact

@@ -12,12 +12,13 @@ from typing import Annotated, Any, Self
 from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, model_validator
 from pydantic_core import PydanticCustomError
 
-from ...domain.alert import SEVERITIES, Severity
-from ...domain.base import Value
-from ...domain.files.toml import TomlFile, explained
-from ...domain.hours import HoursList
-from ...domain.matchers import Matchers
-from ...domain.texts.toml_text import line_of, nearest
+from incident_commander.core.alert import SEVERITIES, Severity
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import TomlFile, explained
+from incident_commander.core.files.toml_text import line_of, nearest
+from incident_commander.core.oncall.matchers import Matchers
+from incident_commander.core.utilities.hours import HoursList
+
 from ..channels.addresses import normalised_entry
 from ..importable import Importable
 from ..matching import (

@@ -7,8 +7,9 @@ from dataclasses import dataclass, field
 
 from pydantic import TypeAdapter
 
-from ...store import Database, Unit
-from ...store.encrypted import EncryptedValues, Unreadable
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.encrypted import EncryptedValues, Unreadable
+
 from .documents import Document, routes_of
 from .routing_file import RoutingError, RoutingFile
 

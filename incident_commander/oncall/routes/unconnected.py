@@ -2,7 +2,8 @@
 
 from collections.abc import Mapping, Sequence
 
-from ...domain.texts.wording import listed
+from incident_commander.core.texts.wording import listed
+
 from ..channels.addresses import Method
 from .directory import Directory, Recipient
 

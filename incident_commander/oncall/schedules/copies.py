@@ -7,8 +7,9 @@ from pathlib import Path
 
 from pydantic import TypeAdapter, ValidationError
 
-from ...domain.base import Value
-from ...store.upkeep.private_files import written_whole
+from incident_commander.core.base import Value
+from incident_commander.core.store.upkeep.private_files import written_whole
+
 from .model import Schedule
 from .shifts import CalendarShifts, Shift
 

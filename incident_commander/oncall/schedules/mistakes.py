@@ -8,7 +8,8 @@ from functools import lru_cache
 from pydantic import ValidationError
 from pydantic_core import InitErrorDetails, PydanticCustomError
 
-from ...domain.texts.toml_text import line_of, nearest
+from incident_commander.core.files.toml_text import line_of, nearest
+
 from .model import Layer, Schedule
 from .rotation import MAX_CACHED_SCHEDULES, outside_hours, rotation_covers
 from .turns import turns_of

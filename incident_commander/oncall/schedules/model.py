@@ -9,8 +9,9 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from pydantic import AfterValidator, AwareDatetime, BeforeValidator, Field, model_validator
 
-from ...domain.base import Value
-from ...domain.hours import HoursList
+from incident_commander.core.base import Value
+from incident_commander.core.utilities.hours import HoursList
+
 from ..importable import Importable
 
 MOST_LAYERS = 100

@@ -6,7 +6,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from ...domain.files.toml import read_toml
+from incident_commander.core.files.toml import read_toml
+
 from .shifts import Attendee, Shift
 
 _WORDS = read_toml(Path(__file__).with_name("words.toml"))

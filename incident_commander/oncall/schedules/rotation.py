@@ -6,7 +6,8 @@ from difflib import SequenceMatcher
 from functools import lru_cache
 from zoneinfo import ZoneInfo
 
-from ...domain.hours import WeeklyHours
+from incident_commander.core.utilities.hours import WeeklyHours
+
 from .model import Layer, Schedule
 from .turns import Cover
 

@@ -2,7 +2,7 @@
 
 from datetime import timedelta
 
-from ...domain.base import UtcDatetime, Value
+from incident_commander.core.base import UtcDatetime, Value
 
 AHEAD = timedelta(days=35)
 """How far ahead shifts are read. This also limits how long a stored copy of a calendar can be used."""

@@ -7,7 +7,8 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from ...domain import absence as domain
+from incident_commander.core.oncall import absence as domain
+
 from .backup import Absence
 from .turns import Cover, Turn, segments
 

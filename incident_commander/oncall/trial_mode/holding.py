@@ -2,9 +2,10 @@
 
 from datetime import datetime
 
-from ...domain.alert import SEVERITIES
-from ...domain.notification import IncidentEscalations, Notification, NotifiedState
-from ...store import Unit
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.oncall.notification import IncidentEscalations, Notification, NotifiedState
+from incident_commander.core.store import Unit
+
 from ..decisions.addressing import Envelope, recent_record, written
 from ..decisions.dispatch import Dispatch
 from ..decisions.history import History

@@ -3,9 +3,10 @@
 from collections.abc import Collection, Mapping
 from datetime import datetime
 
-from ...domain.base import IncidentId
-from ...domain.notification import Notification
-from ...store import Unit
+from incident_commander.core.base import IncidentId
+from incident_commander.core.oncall.notification import Notification
+from incident_commander.core.store import Unit
+
 from ..channels import Channel
 from ..delivery.publishing import publish
 

@@ -8,13 +8,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from ...domain.base import IncidentId, UtcDatetime, Value
-from ...domain.event import PAGER, NewEvent
-from ...domain.incident import Incident
-from ...domain.manual import Silence
-from ...domain.notification import IncidentEscalations, NotifiedState
-from ...domain.trial_mode import TrialMode, WithheldPage
-from ...store import Unit
+from incident_commander.core.base import IncidentId, UtcDatetime, Value
+from incident_commander.core.event import PAGER, NewEvent
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.notification import IncidentEscalations, NotifiedState
+from incident_commander.core.oncall.trial_mode import TrialMode, WithheldPage
+from incident_commander.core.store import Unit
+
 from ..decisions.due_pages import page
 from ..decisions.fallback import FALLBACK
 from ..decisions.history import History

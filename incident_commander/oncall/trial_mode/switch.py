@@ -8,10 +8,11 @@ import secrets
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 
-from ...domain.event import INSTALLATION, PAGER, EventKind, NewEvent
-from ...domain.trial_mode import MAX_DAYS, MAX_DURATION, TrialMode, moment_text
-from ...store import Database, Unit
-from ...store.trial_mode import active_trial_mode, last_trial_mode, put_trial_mode
+from incident_commander.core.event import INSTALLATION, PAGER, EventKind, NewEvent
+from incident_commander.core.oncall.trial_mode import MAX_DAYS, MAX_DURATION, TrialMode, moment_text
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode, last_trial_mode, put_trial_mode
+
 from ..decisions.fallback import admins, on_call
 from ..delivery.publishing import of_installation
 from ..routes.directory import Recipient

@@ -19,20 +19,20 @@ _COMMANDS = {
         ".operator_token:operator_token",
         "Show whether an operator token exists, or create a new one with --new.",
     ),
-    "kill-switch": (".kill_switch:kill_switch", "Show the kill switch, or turn it on or off."),
+    "kill-switch": (".operations.kill_switch:kill_switch", "Show the kill switch, or turn it on or off."),
     "people": (".people:app", "Manage accounts, invitations and roles."),
-    "alerts": (".alerts:app", "See how an alert would be read, and check sender files."),
-    "notify": (".notify:app", "Send a test page, explain who is paged, or import on-call."),
-    "trust": (".trust:app", "Show and set how much autonomy each action has."),
+    "alerts": (".operations.alerts:app", "See how an alert would be read, and check sender files."),
+    "notify": (".operations.notify:app", "Send a test page, explain who is paged, or import on-call."),
+    "trust": (".operations.trust:app", "Show and set how much autonomy each action has."),
     "hosts": (".hosts:app", "Print what installs the probe on Linux hosts."),
     "backtest": (".backtest:app", "Replay past alerts to see what the agents would have done."),
     "shadow": (
         ".backtest.shadow:shadow",
         "Print what the agents would have done in real incidents if their trust level had allowed them to act.",
     ),
-    "memory": (".memory:app", "Show and correct the memory of past incidents."),
-    "learning": (".learning:app", "Confirm or correct causes, and see the learned weights."),
-    "knowledge": (".knowledge:app", "Export ended incidents as articles for a knowledge base."),
+    "memory": (".operations.memory:app", "Show and correct the memory of past incidents."),
+    "learning": (".operations.learning:app", "Confirm or correct causes, and see the learned weights."),
+    "knowledge": (".operations.knowledge:app", "Export ended incidents as articles for a knowledge base."),
     "setup": (".setup:app", "Create AI resources, a dashboard and alarms in AWS."),
     "deploy": (".deploy:deploy", "Apply the AWS stacks of a stage, upload the pages and run smoke tests."),
     "migrate": (".up:migrate_command", "Migrate the database to the current schema."),
@@ -48,25 +48,31 @@ _COMMANDS = {
     "settings": (".settings:settings", "List every setting with its current value and its meaning."),
     "doctor": (".doctor:doctor", "Check the configuration and all dependencies."),
     "diagnose": (
-        ".diagnose:diagnose",
+        ".operations.diagnose:diagnose",
         "Diagnose a recorded incident, or check a Kubernetes cluster or an AWS account.",
     ),
-    "risks": (".risks:risks", "Scan the connected sources for resources that will run out, and for defects."),
-    "incident": (".incident:app", "Declare an incident, add a responder to one, or export one as a case folder."),
+    "risks": (
+        ".operations.risks:risks",
+        "Scan the connected sources for resources that will run out, and for defects.",
+    ),
+    "incident": (
+        ".operations.incident:app",
+        "Declare an incident, add a responder to one, or export one as a case folder.",
+    ),
     "mcp": (
         ".mcp:mcp",
         "Serve a running server's MCP tools over stdio, with the permissions of the token in IC_API_TOKEN.",
     ),
     "record-scenarios": (
-        ".recordings:record_scenarios",
+        ".demo.recordings:record_scenarios",
         "Record the practice runs that the Demo and Transparency pages show, one file for each scenario and seed.",
     ),
-    "scenario": (".scenario:app", "Run, record and replay incidents in a simulated company."),
+    "scenario": (".demo.scenario:app", "Run, record and replay incidents in a simulated company."),
     "report": (".reports:app", "Write postmortems, executive reports and the status page."),
     "demo": (".reports.demo:app", "Export a run of the Demo page as slides and a video."),
     "ledger": (".ledger:app", "Verify and archive the ledger of events."),
-    "certificate": (".certificate:app", "Export the signed votes for a fix, and verify them offline."),
-    "bench": ("..bench:app", "Measure accuracy and speed."),
+    "certificate": (".operations.certificate:app", "Export the signed votes for a fix, and verify them offline."),
+    "bench": ("incident_commander.bench:app", "Measure accuracy and speed."),
 }
 """Where each command or group of commands is defined, and its summary, so that `--help` need not import it."""
 COMMANDS = tuple(_COMMANDS)
@@ -122,7 +128,7 @@ def command_line(commands: Iterable[str] = COMMANDS, *, summaries_only: bool = F
 def _print_version(asked: bool) -> None:
     if not asked:
         return
-    from ..domain.release import RELEASE  # imported here, so that `--help` stays fast
+    from incident_commander.core.release import RELEASE  # imported here, so that `--help` stays fast
 
     typer.echo(f"incident-commander {RELEASE}")
     raise typer.Exit
@@ -144,21 +150,22 @@ def _mistakes() -> dict[type[Exception], str]:
 
     The imports are slow, so call this only after an error.
     """
-    from ..access import ExposedBind, TokenUnusable, WeakToken
-    from ..actions.aws import ResourcesError
-    from ..actions.policy_file import PolicyError
-    from ..domain.settings import BadSettings
-    from ..hosts.hosts_file import HostsError
-    from ..ingest.queue_messages import BadQueue
-    from ..ingest.webhooks.sender_file import SenderFileError
-    from ..kube.clusters_file import ClustersError
-    from ..paging.channels import BadChannel, BadSlack
-    from ..paging.routes.routing_file import RoutingError
-    from ..reasoning.models import ModelsError
-    from ..store import DatabaseUnusable, LedgerKeyUnusable, UnsupportedDatabase
-    from ..telemetry.source import SourceMisconfigured
-    from ..ui.hosting.cache import BuildFailed
-    from .permissions import NoAccount
+    from incident_commander.alerts.queue_messages import BadQueue
+    from incident_commander.alerts.webhooks.sender_file import SenderFileError
+    from incident_commander.core.access import ExposedBind, TokenUnusable, WeakToken
+    from incident_commander.core.settings import BadSettings
+    from incident_commander.core.store import DatabaseUnusable, LedgerKeyUnusable, UnsupportedDatabase
+    from incident_commander.fixes.policy.policy_file import PolicyError
+    from incident_commander.llm.models import ModelsError
+    from incident_commander.oncall.channels import BadChannel, BadSlack
+    from incident_commander.oncall.routes.routing_file import RoutingError
+    from incident_commander.platforms.aws.actions import ResourcesError
+    from incident_commander.platforms.hosts.client.hosts_file import HostsError
+    from incident_commander.platforms.kubernetes.client.clusters_file import ClustersError
+    from incident_commander.telemetry.source import SourceMisconfigured
+    from incident_commander.web.ui.hosting.cache import BuildFailed
+
+    from .checks.permissions import NoAccount
 
     return {
         BadSettings: "the settings cannot be used: ",

@@ -9,11 +9,12 @@ from typing import Annotated
 import typer
 from sqlalchemy.exc import SQLAlchemyError
 
-from ..domain.release import RELEASE, Release
-from ..domain.settings import Settings, read_settings
+from incident_commander.core.release import RELEASE, Release
+from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.store import Database, DatabaseUnusable, LedgerKeyUnusable, LedgerReport, shown_url
+from incident_commander.core.store.upkeep.outage import brief
+
 from ..operating.backup import BackupRefused, back_up, release_of, restore_from
-from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, LedgerReport, shown_url
-from ..store.upkeep.outage import brief
 from .exits import fail
 from .installed import on_database, open_database
 from .ledger import show_report

@@ -8,13 +8,14 @@ from typing import Annotated
 
 import typer
 
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.settings import read_settings
+from incident_commander.web.ui.hosting.cache import cache_folder
+
 from ..deploy import DeployFailed
 from ..deploy.cost import estimate
 from ..deploy.stages import StageError, load_stage
 from ..deploy.synthesis import Blueprint, synthesise
-from ..domain.permission import Where
-from ..domain.settings import read_settings
-from ..ui.hosting.cache import cache_folder
 from .exits import fail
 
 
@@ -33,10 +34,11 @@ def deploy(
 
     Exits with 1 if a step or a test failed, and with 2 if the stage is not valid.
     """
-    from ..aws import Aws, AwsError
+    from incident_commander.core.aws.sdk import Aws, AwsError
+
     from ..deploy import steps
     from ..deploy.availability import differences
-    from .permissions import lookup_statements, statements_for
+    from .checks.permissions import lookup_statements, statements_for
 
     cache = cache_folder(read_settings())
     try:

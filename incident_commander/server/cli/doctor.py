@@ -6,9 +6,10 @@ from pathlib import Path
 
 import typer
 
-from ..domain.health import HealthRow
-from ..domain.release import RELEASE
-from ..domain.settings import Settings, read_settings
+from incident_commander.core.health import HealthRow
+from incident_commander.core.release import RELEASE
+from incident_commander.core.settings import Settings, read_settings
+
 from ..operating.saved_settings import with_saved_model
 from .checks.ai import model_test_row
 from .checks.report import examine
@@ -78,7 +79,7 @@ def doctor(
         print_roles(settings, cluster, service_account)
         return
     if iam:
-        from .iam import print_policy
+        from .checks.iam import print_policy
 
         print_policy(settings, account, model_lookups=model_lookups)
         return
@@ -129,8 +130,8 @@ def _check_aws_outputs(record: str | None, report: str | None, *, aws: bool) -> 
 
 def _check_aws(settings: Settings, record: str | None, report: str | None, *, as_json: bool) -> bool:
     """Test AWS, and return whether everything works. `record` is a folder for its responses."""
-    from .aws_reads import check_aws
-    from .aws_services import record_answers
+    from .checks.aws_reads import check_aws
+    from .checks.aws_services import record_answers
 
     if record is not None:
         return record_answers(settings, Path(record).expanduser(), as_json=as_json)

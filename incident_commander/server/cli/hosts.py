@@ -7,10 +7,17 @@ from typing import Annotated
 
 import typer
 
-from ..domain.settings import read_settings
-from ..hosts.hosts_file import load_hosts_file
-from ..hosts.install import MAX_EC2_USER_DATA_BYTES, ansible_playbook, cloud_config, probe_source, shell_script
-from ..hosts.ssm_documents import documents_template
+from incident_commander.core.settings import read_settings
+from incident_commander.platforms.hosts.client.hosts_file import load_hosts_file
+from incident_commander.platforms.hosts.client.ssm_documents import documents_template
+from incident_commander.platforms.hosts.install import (
+    MAX_EC2_USER_DATA_BYTES,
+    ansible_playbook,
+    cloud_config,
+    probe_source,
+    shell_script,
+)
+
 from .exits import fail
 
 app = typer.Typer(no_args_is_help=True)

@@ -7,27 +7,28 @@ from typing import Annotated, NoReturn
 
 import typer
 
+from incident_commander.core.files.text import plain_text
+from incident_commander.core.health import SETUP_PATH
+from incident_commander.core.settings import Settings, read_settings, variable_of
+from incident_commander.core.store import Database, migrate
+from incident_commander.core.store.migrations import has_schema
+from incident_commander.core.store.upkeep.private_files import written_whole
+from incident_commander.core.store.url import shown_url
+from incident_commander.telemetry.unconfigured import NoTelemetry
+from incident_commander.web.setup.changes import Changes
+from incident_commander.web.setup.checks import Discovery, discover
+from incident_commander.web.setup.corrections import Claim, unconfirmed
+from incident_commander.web.setup.entries import NotSaved
+from incident_commander.web.setup.model_entry import ModelForm
+from incident_commander.web.setup.origins import origin_of
+from incident_commander.web.setup.saved import load_saved
+from incident_commander.web.setup.snippets import NOTIFICATION_EXAMPLES, alertmanager_config
+from incident_commander.web.setup.starter_files import StarterFile, starter_files, starter_policy
+from incident_commander.web.views.setup.coverage import CONFIRMING, graph_lines
+
 from ..connections import routing_of, sources_of
-from ..domain.files.text import plain_text
-from ..domain.health import SETUP_PATH
-from ..domain.settings import Settings, read_settings, variable_of
-from ..onboarding.changes import Changes
-from ..onboarding.checks import Discovery, discover
-from ..onboarding.corrections import Claim, unconfirmed
-from ..onboarding.entries import NotSaved
-from ..onboarding.model_entry import ModelForm
-from ..onboarding.origins import origin_of
-from ..onboarding.saved import load_saved
-from ..onboarding.snippets import NOTIFICATION_EXAMPLES, alertmanager_config
-from ..onboarding.starter_files import StarterFile, starter_files, starter_policy
 from ..operating.data_folder import prepare_data_folder
 from ..operating.saved_settings import saved_settings
-from ..store import Database, migrate
-from ..store.migrations import has_schema
-from ..store.upkeep.private_files import written_whole
-from ..store.url import shown_url
-from ..telemetry.unconfigured import NoTelemetry
-from ..views.coverage import CONFIRMING, graph_lines
 from .init_model import ModelStep
 from .installed import on_database, person
 

@@ -5,16 +5,17 @@ from dataclasses import dataclass
 
 import typer
 
-from ..domain.settings import Settings
-from ..onboarding import model_terms as terms
-from ..onboarding.changes import Changes
-from ..onboarding.entries import NotSaved
-from ..onboarding.model_entry import ModelForm
-from ..onboarding.origins import origin_of
-from ..onboarding.saved import Provider
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+from incident_commander.llm.endpoints.endpoint import missing_package
+from incident_commander.web.setup import model_terms as terms
+from incident_commander.web.setup.changes import Changes
+from incident_commander.web.setup.entries import NotSaved
+from incident_commander.web.setup.model_entry import ModelForm
+from incident_commander.web.setup.origins import origin_of
+from incident_commander.web.setup.saved import Provider
+
 from ..operating.saved_settings import saved_settings, with_saved_model
-from ..reasoning.endpoints.endpoint import missing_package
-from ..store import Database
 from .installed import is_interactive, on_database
 
 

@@ -10,10 +10,11 @@ import sys
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import TypeVar
 
-from ..access import BadReason, reason_of
-from ..domain.settings import Settings, read_settings
+from incident_commander.core.access import BadReason, reason_of
+from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing
+
 from ..operating.keys import database_of
-from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing
 from .exits import exit_on, fail
 
 T = TypeVar("T")

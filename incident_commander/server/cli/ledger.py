@@ -5,9 +5,10 @@ from typing import Annotated
 
 import typer
 
-from ..domain.settings import read_settings
+from incident_commander.core.settings import read_settings
+from incident_commander.core.store import Database, LedgerBroken, LedgerReport, shown_url
+
 from ..operating import retention
-from ..store import Database, LedgerBroken, LedgerReport, shown_url
 from .exits import exit_on, fail
 from .installed import on_database
 from .options import AsJson
@@ -74,7 +75,8 @@ async def _verify(database: Database, with_archive: bool) -> LedgerReport:
 
 
 async def _verify_mirror(report: LedgerReport, database: Database) -> LedgerReport:
-    from ..aws import Aws, AwsError
+    from incident_commander.core.aws.sdk import Aws, AwsError
+
     from ..operating.mirror import Mirror, MirrorDiffers
 
     settings = read_settings()

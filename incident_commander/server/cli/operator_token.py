@@ -2,9 +2,10 @@
 
 import typer
 
-from ..access import SetToken, token_source
-from ..access.token import KeptToken
-from ..domain.settings import read_settings
+from incident_commander.core.access import SetToken, token_source
+from incident_commander.core.access.token import KeptToken
+from incident_commander.core.settings import read_settings
+
 from .exits import fail
 from .up import first_shown
 

@@ -5,15 +5,16 @@ from typing import Annotated, TypeVar
 
 import typer
 
-from ..access.accounts import Accounts, BadAccount
-from ..access.identity import accounts_of
-from ..access.overview import account_url, limit_warning, people
-from ..access.rights import BadRole
-from ..domain.settings import read_settings
+from incident_commander.core.access.accounts import Accounts, BadAccount
+from incident_commander.core.access.identity import accounts_of
+from incident_commander.core.access.overview import account_url, limit_warning, people
+from incident_commander.core.access.rights import BadRole
+from incident_commander.core.settings import read_settings
+from incident_commander.oncall.duty.subscriptions import revocation_reminder
+from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, channel_loss
+from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile, load_routing
+
 from ..operating.saved_settings import saved_settings
-from ..paging.on_call.subscriptions import revocation_reminder
-from ..paging.personal.losses import AccountChange, ChannelLoss, channel_loss
-from ..paging.routes.routing_file import RoutingError, RoutingFile, load_routing
 from .exits import exit_on
 from .installed import is_interactive, on_database, person
 from .options import By

@@ -4,7 +4,8 @@ import secrets
 
 import typer
 
-from ..domain.settings import read_settings
+from incident_commander.core.settings import read_settings
+
 from ..operating.keys import LEDGER_FILE, packed
 from .exits import exit_on
 

@@ -13,11 +13,12 @@ from pathlib import Path
 
 from starlette.types import ASGIApp
 
-from ..domain.settings import read_valid_settings
+from incident_commander.core.settings import read_valid_settings
+from incident_commander.web.ui.hosting.build import BASE_PLACEHOLDER, built_pages, fingerprint, pages_folder
+from incident_commander.web.ui.hosting.cache import cache_folder
+from incident_commander.web.ui.hosting.pending import PendingPages, empty_build
+
 from ..process import KEEP_ALIVE_SECONDS, KILL_SECONDS, MOST_CONNECTIONS, STOP_SECONDS
-from ..ui.hosting.build import BASE_PLACEHOLDER, built_pages, fingerprint, pages_folder
-from ..ui.hosting.cache import cache_folder
-from ..ui.hosting.pending import PendingPages, empty_build
 
 __all__ = ["fingerprint", "serve"]
 
@@ -69,13 +70,13 @@ def _application(build_into: Path | None) -> ASGIApp:
 
     from reflex.config import get_config
 
-    from ..ui.hosting.config import in_project
-    from ..ui.reflex_internals import use_built_pages
+    from incident_commander.web.ui.hosting.config import in_project
+    from incident_commander.web.ui.reflex_internals import use_built_pages
 
     use_built_pages()
     with in_project():
         get_config()
-    from ..incident_commander import app
+    from incident_commander.incident_commander import app
 
     app.pending = pending
     with in_project():

@@ -10,7 +10,8 @@ import typer
 from pydantic import SecretStr
 from pydantic.fields import FieldInfo
 
-from ..domain.settings import RECORDINGS, Settings, read_settings, variable_of
+from incident_commander.core.settings import RECORDINGS, Settings, read_settings, variable_of
+
 from ..operating.preflight import ignored_settings
 from ..operating.saved_settings import saved_settings
 

@@ -7,10 +7,11 @@ from typing import Annotated
 
 import typer
 
-from ..domain.permission import policy_document
-from ..domain.settings import Settings, read_settings
+from incident_commander.core.aws.permission import policy_document
+from incident_commander.core.settings import Settings, read_settings
+from incident_commander.llm.setup.parts import Document, Step
+
 from ..operating.saved_settings import with_saved_model
-from ..reasoning.setup.parts import Document, Step
 from .exits import fail
 from .installed import has_database, open_database
 from .options import AsJson
@@ -69,16 +70,17 @@ def told(steps: Sequence[Step]) -> list[str]:
 async def _set_up(
     settings: Settings, only: Sequence[str], agent_role: str, alarm_topic: str, *, apply: bool, show: bool
 ) -> tuple[Step, ...]:
-    from ..aws import Aws, Limits
+    from incident_commander.core.aws.sdk import Aws, Limits
+    from incident_commander.llm.models import load_models
+    from incident_commander.llm.setup import load_wanted, setup
+    from incident_commander.llm.setup.agent import DiagnosisAgent
+    from incident_commander.llm.setup.guardrail import Guardrail
+    from incident_commander.llm.setup.knowledge_source import KnowledgeSource
+    from incident_commander.llm.setup.memory import Memory
+    from incident_commander.llm.setup.parts import two_seconds
+    from incident_commander.llm.setup.q_business import Application
+
     from ..operating.cloudwatch.setup import Monitoring
-    from ..reasoning.models import load_models
-    from ..reasoning.setup import load_wanted, setup
-    from ..reasoning.setup.agent import DiagnosisAgent
-    from ..reasoning.setup.guardrail import Guardrail
-    from ..reasoning.setup.knowledge_source import KnowledgeSource
-    from ..reasoning.setup.memory import Memory
-    from ..reasoning.setup.parts import two_seconds
-    from ..reasoning.setup.q_business import Application
 
     wanted, models = load_wanted(), load_models().with_ids(settings.model_ids)
     names = only or PARTS
@@ -112,7 +114,7 @@ async def _documents(settings: Settings) -> tuple[tuple[Document, ...], frozense
 
     Both results are empty if there is no database.
     """
-    from ..response.knowledge import articles
+    from incident_commander.incidents.learning.knowledge import articles
 
     if not has_database(settings):
         return (), frozenset()

@@ -14,17 +14,18 @@ from pathlib import Path
 
 import typer
 
-from ..access import KeptToken, token_source
-from ..domain.settings import PROJECT, Settings, read_settings
+from incident_commander.core.access import KeptToken, token_source
+from incident_commander.core.settings import PROJECT, Settings, read_settings
+from incident_commander.core.store import DatabaseUnusable, check_database, migrate
+from incident_commander.web.setup.origins import program
+from incident_commander.web.ui.hosting.build import built_pages
+from incident_commander.web.ui.hosting.cache import BuildFailed, cache_folder
+
 from ..manual.build import built_manual
-from ..onboarding.origins import program
 from ..operating.data_folder import prepare_data_folder
 from ..operating.preflight import ignored_settings
 from ..operating.startup import prepare_start, read_server_settings, wait_for_port
 from ..process import KILL_SECONDS
-from ..store import DatabaseUnusable, check_database, migrate
-from ..ui.hosting.build import built_pages
-from ..ui.hosting.cache import BuildFailed, cache_folder
 from .exits import fail
 
 ROOT = PROJECT

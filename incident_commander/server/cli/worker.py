@@ -8,15 +8,16 @@ import signal
 import typer
 import uvicorn
 
-from ..access.open_intake import open_intake_warnings
-from ..access.open_reading import open_reading_warnings
+from incident_commander.core.access.open_intake import open_intake_warnings
+from incident_commander.core.access.open_reading import open_reading_warnings
+from incident_commander.web.ui.hosting.proxy import BehindProxy
+
 from ..composition import Commander, build, running
 from ..operating.jobs import in_background
 from ..operating.logs import configure_logs
 from ..operating.preflight import ignored_settings
 from ..operating.startup import prepare_start, read_server_settings, wait_for_port
 from ..process import KEEP_ALIVE_SECONDS, allow_many_connections
-from ..ui.hosting.proxy import BehindProxy
 from .exits import fail
 
 DRAIN_SECONDS = 10

@@ -3,19 +3,20 @@
 from collections.abc import Sequence
 from functools import partial
 
-from ..access import Authenticator
-from ..access.slack_signature import SlackSignatures
-from ..api import ApiServices, LostAlerts, SlackApp
-from ..domain.settings import Settings
-from ..ingest import Sns, SnsOverHttps, SnsTrust, integration
-from ..ingest.sources import Endpoint, any_sender
-from ..ingest.sources.plugins import plugin_endpoints
-from ..ingest.webhooks.examples import own_senders
-from ..paging.channels.pagerduty import alert_keys
-from ..response.people.assistance import Assistance
-from ..response.people.pagerduty import PagerDutyWebhooks
-from ..response.people.permission import Permission
-from ..views.operations import Operations
+from incident_commander.alerts import Sns, SnsOverHttps, SnsTrust, integration
+from incident_commander.alerts.sources import Endpoint, any_sender
+from incident_commander.alerts.sources.plugins import plugin_endpoints
+from incident_commander.alerts.webhooks.examples import own_senders
+from incident_commander.core.access import Authenticator
+from incident_commander.core.access.slack_signature import SlackSignatures
+from incident_commander.core.settings import Settings
+from incident_commander.incidents.people.assistance import Assistance
+from incident_commander.incidents.people.pagerduty import PagerDutyWebhooks
+from incident_commander.incidents.people.permission import Permission
+from incident_commander.oncall.channels.pagerduty import alert_keys
+from incident_commander.web.api import ApiServices, LostAlerts, SlackApp
+from incident_commander.web.views.operations import Operations
+
 from .environments import AllEnvironments
 from .foundation import Foundation
 from .people import SlackServices

@@ -3,20 +3,21 @@
 from datetime import timedelta
 from functools import partial
 
-from ..access import Attempts, Authenticator, token_source
-from ..access.identity import Identity
-from ..api import LostAlerts, build_api
-from ..domain.memory import MemoryMode
-from ..domain.settings import MAX_RETENTION_DAYS, Settings
-from ..domain.telemetry import Signal
-from ..ingest import Sns
+from incident_commander.alerts import Sns
+from incident_commander.core.access import Attempts, Authenticator, token_source
+from incident_commander.core.access.identity import Identity
+from incident_commander.core.diagnosis.memory import MemoryMode
+from incident_commander.core.settings import MAX_RETENTION_DAYS, Settings
+from incident_commander.core.telemetry import Signal
+from incident_commander.demo.simulator import Assumptions
+from incident_commander.demo.simulator.topology import Company
+from incident_commander.incidents.people.permission import Permission
+from incident_commander.incidents.risks.scan import KEPT, Scanner
+from incident_commander.telemetry.recorded_changes import RecordedChanges
+from incident_commander.web.api import LostAlerts, build_api
+from incident_commander.web.views.recording.recorder import Recorder
+
 from ..manual.route import ManualRoute
-from ..response.people.permission import Permission
-from ..risks.scan import KEPT, Scanner
-from ..sandbox import Assumptions
-from ..sandbox.topology import Company
-from ..telemetry.recorded_changes import RecordedChanges
-from ..views.recording.recorder import Recorder
 from .api import api_services
 from .commander import Commander
 from .environments import build_environments

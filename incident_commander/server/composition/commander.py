@@ -5,40 +5,41 @@ from typing import TYPE_CHECKING
 
 from fastapi import FastAPI
 
-from ..access import Authenticator, TokenSource
-from ..api import LostAlerts
-from ..business.assessor import Assessor
-from ..domain.health import HealthRow
-from ..domain.settings import Settings
-from ..ingest import Intake
-from ..onboarding.live import LiveConnections
-from ..onboarding.live_model import LiveModel
+from incident_commander.alerts import Intake
+from incident_commander.core.access import Authenticator, TokenSource
+from incident_commander.core.health import HealthRow
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+from incident_commander.demo.simulator import PracticeCompany
+from incident_commander.incidents.follow_up import FollowUp
+from incident_commander.incidents.impact.assessor import Assessor
+from incident_commander.incidents.lifecycle import Lifecycle
+from incident_commander.incidents.people.manual import ManualControl
+from incident_commander.incidents.people.permission import Permission
+from incident_commander.incidents.risks.scan import Scanner
+from incident_commander.incidents.slack.questions import SlackAsking
+from incident_commander.incidents.spreading.dispatcher import Dispatcher
+from incident_commander.incidents.stages import Stages
+from incident_commander.incidents.summaries.summariser import Summariser
+from incident_commander.incidents.voting.ballots import Voters
+from incident_commander.incidents.workers import Workers
+from incident_commander.oncall.duty.overrides import Overrides
+from incident_commander.oncall.service import Notifications
+from incident_commander.web.api import LostAlerts
+from incident_commander.web.setup.live import LiveConnections
+from incident_commander.web.setup.live_model import LiveModel
+from incident_commander.web.views.incident.slack_threads import SlackThreads
+from incident_commander.web.views.operations import Operations
+from incident_commander.web.views.recording.recorder import Recorder
+
 from ..operating.jobs import Job
 from ..operating.leadership import Leadership
 from ..operating.part_monitor import PartMonitor
-from ..paging.on_call.overrides import Overrides
-from ..paging.service import Notifications
-from ..response.follow_up import FollowUp
-from ..response.lifecycle import Lifecycle
-from ..response.manual import ManualControl
-from ..response.people.permission import Permission
-from ..response.slack.questions import SlackAsking
-from ..response.spreading.dispatcher import Dispatcher
-from ..response.stages import Stages
-from ..response.summaries.summariser import Summariser
-from ..response.voting import Voters
-from ..response.workers import Workers
-from ..risks.scan import Scanner
-from ..sandbox import PracticeCompany
-from ..store import Database
-from ..views.operations import Operations
-from ..views.recording.recorder import Recorder
-from ..views.slack_threads import SlackThreads
 
 if TYPE_CHECKING:
-    from ..actions.journal import JournalExecutor
-    from ..actions.routing import RoutingExecutor
-    from ..ingest.sqs import SqsConsumers
+    from incident_commander.alerts.sqs import SqsConsumers
+    from incident_commander.fixes.journal import JournalExecutor
+    from incident_commander.fixes.routing import RoutingExecutor
 
 
 @dataclass(frozen=True, slots=True)

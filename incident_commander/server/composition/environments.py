@@ -9,30 +9,31 @@ from typing import TYPE_CHECKING
 import httpx
 from fastapi import FastAPI
 
-from ..actions.irreversible import PersonForIrreversible
-from ..actions.policy import DenyAll
-from ..actions.policy_file import load_policy
-from ..api.guards.gate import in_process
+from incident_commander.core.base import JsonObject, RunId
+from incident_commander.core.ports import Environment
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import Signal
+from incident_commander.demo.runs.scoring import Hindsight, RunHindsight
+from incident_commander.demo.simulator import POLICY_FILE, Assumptions, PracticeCompany
+from incident_commander.demo.simulator.topology import Company
+from incident_commander.fixes.policy.irreversible import PersonForIrreversible
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.fixes.policy.policy_file import load_policy
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.telemetry.recorded_changes import RecordedChanges
+from incident_commander.telemetry.sources import Sources
+from incident_commander.telemetry.unconfigured import blindfolded
+from incident_commander.web.api.guards.gate import in_process
+from incident_commander.web.setup.live import LiveConnections
+from incident_commander.web.setup.saved import NOTHING_SAVED
+from incident_commander.web.ui.hosting.cache import cache_folder
+
 from ..connections import live_environment_of, routing_of, sources_of
-from ..domain.base import JsonObject, RunId
-from ..domain.ports import Environment
-from ..domain.telemetry import Signal
-from ..onboarding.live import LiveConnections
-from ..onboarding.saved import NOTHING_SAVED
-from ..paging.routes.routing import Routing
-from ..practice.scoring import Hindsight, RunHindsight
-from ..sandbox import POLICY_FILE, Assumptions, PracticeCompany
-from ..sandbox.topology import Company
-from ..store import Database
-from ..telemetry.recorded_changes import RecordedChanges
-from ..telemetry.sources import Sources
-from ..telemetry.unconfigured import blindfolded
-from ..ui.hosting.cache import cache_folder
 from .foundation import Foundation
 
 if TYPE_CHECKING:
-    from ..actions.journal import JournalExecutor
-    from ..actions.routing import RoutingExecutor
+    from incident_commander.fixes.journal import JournalExecutor
+    from incident_commander.fixes.routing import RoutingExecutor
 
 
 class OwnEndpoint:

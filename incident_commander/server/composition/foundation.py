@@ -3,26 +3,27 @@
 from dataclasses import dataclass
 from functools import cache, partial
 
-from ..actions.catalogue import Catalogue, load_catalogue
-from ..actions.ladder import Ladder
-from ..consensus.certificate import verify_certificate
-from ..consensus.keys import GivenKeys, Keyring, key_source
-from ..consensus.known_keys import UnusableKey
-from ..consensus.rule import rule
-from ..domain.ballot import Certificate, QuorumRule
-from ..domain.incident import Incident
-from ..domain.message_text import MessageText
-from ..domain.plan import Plan
-from ..domain.settings import Settings
-from ..extensions.loading import load_all
+from incident_commander.core.extensions.loading import load_all
+from incident_commander.core.fixes.ballot import Certificate, QuorumRule
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.message_text import MessageText
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+from incident_commander.demo.runs.trust import installed_ladder
+from incident_commander.fixes.catalogue import Catalogue, load_catalogue
+from incident_commander.fixes.consensus.certificate import verify_certificate
+from incident_commander.fixes.consensus.keys import GivenKeys, Keyring, key_source
+from incident_commander.fixes.consensus.known_keys import UnusableKey
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.policy.ladder import Ladder
+from incident_commander.incidents.voting.ballots import Voters, VotersHere
+from incident_commander.incidents.voting.voter_processes import VoterProcesses, voter_command
+from incident_commander.incidents.workers import Workers
+
 from ..operating.keys import database_of, given_voter_keys
 from ..operating.leadership import Leadership
 from ..operating.part_monitor import PartMonitor
-from ..practice.trust import installed_ladder
-from ..response.voter_processes import VoterProcesses, voter_command
-from ..response.voting import Voters, VotersHere
-from ..response.workers import Workers
-from ..store import Database
 
 JUDGES_REST_SECONDS = 30.0
 """How long the processes that score practice runs and verify the ledger stay alive after their last job."""

@@ -5,23 +5,24 @@ import contextlib
 from collections.abc import AsyncIterator
 from functools import partial
 
-from ..backtest import shadow
-from ..business.assessor import PRICES_SECONDS
-from ..onboarding.live import RELOAD_SECONDS
+from incident_commander.core.store import migrate
+from incident_commander.incidents import expiry
+from incident_commander.incidents.backtest import shadow
+from incident_commander.incidents.impact.assessor import PRICES_SECONDS
+from incident_commander.incidents.risks import notices as risk_notices
+from incident_commander.incidents.risks.routes import RiskRoutes
+from incident_commander.oncall.duty import notices
+from incident_commander.oncall.duty.overrides import LOAD_SECONDS
+from incident_commander.oncall.heartbeat import Heartbeat
+from incident_commander.oncall.trial_mode import switch
+from incident_commander.web.setup.live import RELOAD_SECONDS
+
 from ..operating import remasking, retention
 from ..operating.data_folder import prepare_data_folder
 from ..operating.jobs import Job, every, in_background
 from ..operating.leader import election, leader_lock
 from ..operating.leadership import REPORT_SECONDS
-from ..paging.heartbeat import Heartbeat
-from ..paging.on_call import notices
-from ..paging.on_call.overrides import LOAD_SECONDS
-from ..paging.trial_mode import switch
 from ..process import installation_id
-from ..response import expiry
-from ..risks import notices as risk_notices
-from ..risks.routes import RiskRoutes
-from ..store import migrate
 from . import optional, spreading
 from .commander import Commander
 

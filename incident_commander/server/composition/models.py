@@ -3,13 +3,14 @@
 import asyncio
 from dataclasses import dataclass
 
-from ..domain.ports import Environments
-from ..onboarding.live_model import LiveModel
-from ..response.ai_advisor import AiAdvisor
-from ..response.model_investigations import ModelInvestigations
-from ..response.model_queue import LOOK_SECONDS, ModelQueue
-from ..response.models_in_use import ModelsInUse
-from ..response.stages import Stages
+from incident_commander.core.ports import Environments
+from incident_commander.incidents.model.advisor import AiAdvisor
+from incident_commander.incidents.model.investigations import ModelInvestigations
+from incident_commander.incidents.model.models_in_use import ModelsInUse
+from incident_commander.incidents.model.queue import LOOK_SECONDS, ModelQueue
+from incident_commander.incidents.stages import Stages
+from incident_commander.web.setup.live_model import LiveModel
+
 from .foundation import Foundation
 from .recorded_model import RecordedModel
 

@@ -5,14 +5,15 @@ import secrets
 from collections.abc import Callable
 from functools import partial
 
-from ..extensions.status import unloaded_plugin_rows
+from incident_commander.core.extensions.status import unloaded_plugin_rows
+from incident_commander.core.store.upkeep.workflow_database import workflow_problem
+from incident_commander.telemetry.sources import REFRESH_SECONDS
+
 from ..operating import part_monitor, retention
 from ..operating.jobs import Job, every, in_background
 from ..operating.optional_parts import keep_running
 from ..operating.part_notices import PartNotices, Problems
 from ..operating.traces import tracing
-from ..store.upkeep.workflow_database import workflow_problem
-from ..telemetry.sources import REFRESH_SECONDS
 from . import spreading
 from .commander import Commander
 

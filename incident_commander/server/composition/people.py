@@ -4,36 +4,37 @@ from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
 
-from ..backtest.service import Backtesting
+from incident_commander.core.health import HealthRow
+from incident_commander.demo.replay.stored_votes import StoredVotes
+from incident_commander.demo.runs.demo import Demos
+from incident_commander.incidents.backtest.service import Backtesting
+from incident_commander.incidents.fixing.approvals import Approvals
+from incident_commander.incidents.ledger_verifier import LedgerVerifier
+from incident_commander.incidents.people.action_items import ActionItems
+from incident_commander.incidents.people.assignees import Assignees
+from incident_commander.incidents.people.manual import ManualControl
+from incident_commander.incidents.people.orders import Orders
+from incident_commander.incidents.proposals.answers import ProposalAnswers
+from incident_commander.incidents.proposals.permission import ProposalPermission
+from incident_commander.incidents.risks.fix_ahead import FixAhead
+from incident_commander.incidents.risks.service import RiskService
+from incident_commander.incidents.slack.questions import SlackAsking
+from incident_commander.incidents.summaries.live_queries import LiveQueries
+from incident_commander.llm.services import configured, endpoint_state
+from incident_commander.oncall.channels import SlackOverHttps
+from incident_commander.oncall.channels.trackers import tracker_of
+from incident_commander.oncall.duty.absences.service import Absences
+from incident_commander.oncall.duty.overrides import Overrides
+from incident_commander.oncall.personal.service import PersonalChannels
+from incident_commander.oncall.service import Notifications
+from incident_commander.web.setup.changes import Changes
+from incident_commander.web.setup.service import Setup
+from incident_commander.web.views.incident.conversations import Conversations
+from incident_commander.web.views.incident.slack_threads import SlackThreads
+from incident_commander.web.views.operations import Operations
+
 from ..connections import slack_of, usage_limits_of, usage_of
-from ..domain.health import HealthRow
 from ..health import health
-from ..onboarding.changes import Changes
-from ..onboarding.service import Setup
-from ..paging.channels import SlackOverHttps
-from ..paging.channels.trackers import tracker_of
-from ..paging.on_call.absences.service import Absences
-from ..paging.on_call.overrides import Overrides
-from ..paging.personal.service import PersonalChannels
-from ..paging.service import Notifications
-from ..practice.demo import Demos
-from ..reasoning.services import configured, endpoint_state
-from ..replay.stored_votes import StoredVotes
-from ..response.approvals import Approvals
-from ..response.fix_ahead import FixAhead
-from ..response.ledger_verifier import LedgerVerifier
-from ..response.manual import ManualControl
-from ..response.people.action_items import ActionItems
-from ..response.people.assignees import Assignees
-from ..response.people.orders import Orders
-from ..response.proposals.answers import ProposalAnswers
-from ..response.proposals.permission import ProposalPermission
-from ..response.slack.questions import SlackAsking
-from ..response.summaries.live_queries import LiveQueries
-from ..risks.service import RiskService
-from ..views.conversations import Conversations
-from ..views.operations import Operations
-from ..views.slack_threads import SlackThreads
 from .environments import AllEnvironments
 from .foundation import Foundation
 from .models import Models
@@ -131,7 +132,7 @@ def _use_model(operations: Operations, environments: AllEnvironments, models: Mo
     operations.usage.limits = usage_limits_of(settings)
     operations.conversations.model = None
     if (investigations := models.in_use.investigations) is not None:
-        from ..response.model_answers import ModelAnswers  # the clients of models load slowly
+        from incident_commander.incidents.model.answers import ModelAnswers  # the clients of models load slowly
 
         operations.conversations.model = ModelAnswers(
             investigations, response.stages, environments, environments.connect

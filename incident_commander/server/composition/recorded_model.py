@@ -3,13 +3,14 @@
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+
 from ..connections import ai_services_of
-from ..domain.settings import Settings
-from ..store import Database
 
 if TYPE_CHECKING:
-    from ..reasoning.answers_file import Answers
-    from ..reasoning.investigation.investigator import Investigator
+    from incident_commander.llm.answers_file import Answers
+    from incident_commander.llm.investigation.investigator import Investigator
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,9 +27,9 @@ class RecordedModel:
 
     def investigator(self, database: Database) -> "Investigator":
         """Create the investigator without calling the model."""
-        from ..reasoning.answers_file import RecordedChat
-        from ..reasoning.investigation.investigator import Investigator
-        from ..reasoning.investigation.team_knowledge import TeamKnowledge
+        from incident_commander.llm.answers_file import RecordedChat
+        from incident_commander.llm.investigation.investigator import Investigator
+        from incident_commander.llm.investigation.team_knowledge import TeamKnowledge
 
         # An investigation through an endpoint cannot search the Bedrock knowledge base.
         settings = self.settings.model_copy(update={"knowledge_base_id": ""})

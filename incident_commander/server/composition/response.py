@@ -6,41 +6,42 @@ from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ..actions.gate import Gate
-from ..actions.register import StoredRegister
-from ..business.assessor import Assessor
+from incident_commander.alerts import Intake, merge
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.memory import MemoryMode
+from incident_commander.core.health import HealthRow
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import workflow_url
+from incident_commander.demo.runs.driver import PracticeDriver
+from incident_commander.demo.runs.pacing import paced
+from incident_commander.fixes.consensus.quarantine import load_rules
+from incident_commander.fixes.policy.gate import Gate
+from incident_commander.fixes.policy.register import StoredRegister
+from incident_commander.incidents.fixing.trust import Trust
+from incident_commander.incidents.follow_up import FollowUp
+from incident_commander.incidents.impact.assessor import Assessor
+from incident_commander.incidents.learning.memory import LocalMemory
+from incident_commander.incidents.learning.service import Learning
+from incident_commander.incidents.lifecycle import Lifecycle
+from incident_commander.incidents.proposals.permission import ProposalPermission
+from incident_commander.incidents.proposals.requests import ProposalRequests
+from incident_commander.incidents.recheck import Recheck
+from incident_commander.incidents.same_cause import SameCause
+from incident_commander.incidents.spreading.dispatcher import Dispatcher
+from incident_commander.incidents.stages import Stages
+from incident_commander.incidents.summaries.summariser import Summariser
+from incident_commander.incidents.voting.faults import Faults
+from incident_commander.incidents.voting.quarantine import Quarantine
+from incident_commander.incidents.workflows.queue import InvestigationQueue
+from incident_commander.oncall.channels import AppriseNotifier
+
 from ..connections import consumers, service_names
-from ..consensus.quarantine import load_rules
-from ..domain.base import IncidentId
-from ..domain.health import HealthRow
-from ..domain.memory import MemoryMode
-from ..domain.settings import Settings
-from ..ingest import Intake, merge
-from ..paging.channels import AppriseNotifier
-from ..practice.driver import PracticeDriver
-from ..practice.pacing import paced
-from ..response.faults import Faults
-from ..response.follow_up import FollowUp
-from ..response.learning.service import Learning
-from ..response.lifecycle import Lifecycle
-from ..response.memory import LocalMemory
-from ..response.proposals.permission import ProposalPermission
-from ..response.proposals.requests import ProposalRequests
-from ..response.quarantine import Quarantine
-from ..response.recheck import Recheck
-from ..response.same_cause import SameCause
-from ..response.spreading.dispatcher import Dispatcher
-from ..response.stages import Stages
-from ..response.summaries.summariser import Summariser
-from ..response.trust import Trust
-from ..response.workflows.queue import InvestigationQueue
-from ..store import workflow_url
 from .environments import AllEnvironments
 from .foundation import Foundation
 from .models import Models
 
 if TYPE_CHECKING:
-    from ..ingest.sqs import SqsConsumers
+    from incident_commander.alerts.sqs import SqsConsumers
 
 
 @dataclass(frozen=True, slots=True)

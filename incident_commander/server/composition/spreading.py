@@ -4,16 +4,17 @@ import asyncio
 from collections.abc import Callable
 from datetime import datetime
 
-from ..domain.base import IncidentId
+from incident_commander.core.base import IncidentId
+from incident_commander.core.store.url import sqlite_file
+from incident_commander.incidents.readings import Purpose, SharedReading
+from incident_commander.incidents.spreading.follower import NO_WORK, PART, Follower
+from incident_commander.incidents.spreading.reader import read_incident
+from incident_commander.incidents.spreading.terms import Terms, reads_all
+from incident_commander.incidents.workflows.engine import is_needed_by_leader
+
 from ..operating.jobs import every, in_background
 from ..operating.leadership import leader_status
 from ..operating.optional_parts import keep_running
-from ..response.readings import Purpose, SharedReading
-from ..response.spreading.follower import NO_WORK, PART, Follower
-from ..response.spreading.reader import read_incident
-from ..response.spreading.terms import Terms, reads_all
-from ..response.workflows.engine import is_needed_by_leader
-from ..store.url import sqlite_file
 from .commander import Commander
 
 CHECK_SOURCES_SECONDS = 30.0

@@ -4,9 +4,10 @@ from collections.abc import Iterator
 
 from pydantic import Field
 
-from ..aws import Aws, Denied, Pascal
-from ..domain.settings import Settings
-from ..reasoning.models import load_models
+from incident_commander.core.aws.sdk import Aws, Denied, Pascal
+from incident_commander.core.settings import Settings
+from incident_commander.llm.models import load_models
+
 from . import DeployFailed
 from .regions import GLOBAL_REGION, REGIONS
 from .stages import Stage

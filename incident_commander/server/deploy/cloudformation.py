@@ -8,7 +8,8 @@ import json
 from collections.abc import Callable
 from uuid import uuid4
 
-from ..aws import Aws, NotFound, Pascal, Rejected
+from incident_commander.core.aws.sdk import Aws, NotFound, Pascal, Rejected
+
 from . import DeployFailed
 from .synthesis import Template
 

@@ -3,8 +3,9 @@
 from decimal import Decimal
 from pathlib import Path
 
-from ..domain.base import Value
-from ..domain.files.toml import load_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+
 from .stages import Stage
 
 HOURS = 730

@@ -6,9 +6,10 @@ from collections.abc import Mapping
 from pathlib import Path
 from uuid import uuid4
 
-from ..access.content_policy import content_policy, script_hashes
-from ..aws import Aws, Pascal
-from ..ui.hosting.build import BASE_PLACEHOLDER, built_pages
+from incident_commander.core.access.content_policy import content_policy, script_hashes
+from incident_commander.core.aws.sdk import Aws, Pascal
+from incident_commander.web.ui.hosting.build import BASE_PLACEHOLDER, built_pages
+
 from .cloudformation import POLL_SECONDS
 
 

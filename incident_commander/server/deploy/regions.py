@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from ..domain.base import Value
-from ..domain.files.toml import load_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
 
 GLOBAL_REGION = "us-east-1"
 """The region for a stage's budget if the stage's region does not support budgets. A budget covers all regions."""

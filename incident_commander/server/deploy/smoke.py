@@ -13,7 +13,8 @@ import httpx
 from wsproto import events
 from wsproto.connection import CLIENT, Connection
 
-from ..access.identity import NAME_HEADER
+from incident_commander.core.access.identity import NAME_HEADER
+
 from . import DeployFailed
 
 PAGES = ("/", "/demo", "/transparency", "/ops", "/ops/incidents/smoke-test")

@@ -9,11 +9,12 @@ from typing import Annotated, Literal, Self
 from pydantic import Field, JsonValue, ValidationError, model_validator
 from pydantic_settings import PydanticBaseSettingsSource
 
-from ..domain.base import Value
-from ..domain.files.toml import TomlFile, explained
-from ..domain.permission import Where
-from ..domain.settings import Settings
-from ..domain.texts.toml_text import line_of, nearest
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import TomlFile, explained
+from incident_commander.core.files.toml_text import line_of, nearest
+from incident_commander.core.settings import Settings
+
 from .regions import GLOBAL_REGION, REGIONS
 
 COST_TAG = "incident-commander-stage"

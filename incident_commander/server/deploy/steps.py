@@ -5,8 +5,9 @@ import contextlib
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
-from ..aws import Aws, Camel, NoCredentials, NotFound
-from ..consensus.aws_keys import read_secret
+from incident_commander.core.aws.sdk import Aws, Camel, NoCredentials, NotFound
+from incident_commander.fixes.consensus.aws_keys import read_secret
+
 from . import DeployFailed, frontend
 from .availability import require_database_version
 from .cloudformation import Stack, body_of, changes

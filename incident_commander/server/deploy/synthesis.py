@@ -8,9 +8,10 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
-from ..domain.base import Value
-from ..domain.permission import Statement
-from ..ui.hosting.node import node_environment
+from incident_commander.core.aws.permission import Statement
+from incident_commander.core.base import Value
+from incident_commander.web.ui.hosting.node import node_environment
+
 from . import DeployFailed
 from .stages import Stage
 

@@ -3,8 +3,9 @@
 import shutil
 import sys
 
-from ..domain.settings import PROJECT
-from ..ui.hosting.cache import BuildFailed
+from incident_commander.core.settings import PROJECT
+from incident_commander.web.ui.hosting.cache import BuildFailed
+
 from .build import build
 from .sources import Sources
 

@@ -14,10 +14,11 @@ import sys
 import tempfile
 from pathlib import Path
 
-from ..domain.settings import PROJECT
-from ..ui.hosting.build import BASE_PLACEHOLDER, KEPT_BUILDS
-from ..ui.hosting.cache import BuildFailed, locked
-from ..ui.hosting.children import run_child
+from incident_commander.core.settings import PROJECT
+from incident_commander.web.ui.hosting.build import BASE_PLACEHOLDER, KEPT_BUILDS
+from incident_commander.web.ui.hosting.cache import BuildFailed, locked
+from incident_commander.web.ui.hosting.children import run_child
+
 from .moved import redirects
 from .sources import Sources
 

@@ -15,9 +15,10 @@ from starlette.responses import HTMLResponse, RedirectResponse
 from starlette.routing import BaseRoute, Match, NoMatchFound
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from ..domain.settings import PROJECT, Settings
-from ..ui.hosting.cache import BuildFailed, cache_folder
-from ..ui.hosting.static import StaticPages
+from incident_commander.core.settings import PROJECT, Settings
+from incident_commander.web.ui.hosting.cache import BuildFailed, cache_folder
+from incident_commander.web.ui.hosting.static import StaticPages
+
 from .build import built_manual
 from .moved import redirects
 

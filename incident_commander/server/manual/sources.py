@@ -9,7 +9,7 @@ import posixpath
 import re
 from pathlib import Path
 
-from ..domain.settings import PACKAGE
+from incident_commander.core.settings import PACKAGE
 
 _HERE = Path(__file__).parent
 _CODE_OR_LINK = re.compile(

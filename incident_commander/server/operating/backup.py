@@ -9,13 +9,14 @@ from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile
 
 from pydantic import ValidationError
 
-from ..domain.base import UtcDatetime
-from ..domain.release import RELEASE, Release
-from ..domain.settings import Settings
-from ..store import migrate, shown_url
-from ..store.ledger_key import LedgerKey
-from ..store.upkeep.dump import Dumped, dump, is_unused, load
-from ..store.upkeep.private_files import written_whole
+from incident_commander.core.base import UtcDatetime
+from incident_commander.core.release import RELEASE, Release
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import migrate, shown_url
+from incident_commander.core.store.ledger_key import LedgerKey
+from incident_commander.core.store.upkeep.dump import Dumped, dump, is_unused, load
+from incident_commander.core.store.upkeep.private_files import written_whole
+
 from .data_folder import prepare_data_folder
 from .keys import LEDGER_FILE, given_ledger_key
 

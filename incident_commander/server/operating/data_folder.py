@@ -5,9 +5,9 @@ import os
 import stat
 from pathlib import Path
 
-from ..domain.settings import BadSettings, Settings
-from ..store.upkeep.private_files import private_folder
-from ..store.upkeep.upgrade_backup import FOLDER_PREFIX
+from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.core.store.upkeep.private_files import private_folder
+from incident_commander.core.store.upkeep.upgrade_backup import FOLDER_PREFIX
 
 _OWN = ("incident-commander.db*", "workflows.db*", "worker-*.lock", "installation-id", "keys", "keys/*.pub", "on-call",
         "on-call/*", "archive", "home", "backtests", f"{FOLDER_PREFIX}*")  # fmt: skip

@@ -2,9 +2,10 @@
 
 from pathlib import Path
 
-from ..access import token_source
-from ..access.token import FILE as TOKEN_FILE
-from ..domain.settings import BadSettings, Settings, read_valid_settings
+from incident_commander.core.access import token_source
+from incident_commander.core.access.token import FILE as TOKEN_FILE
+from incident_commander.core.settings import BadSettings, Settings, read_valid_settings
+
 from .keys import find_key_files, require_key_file
 from .parts import Part
 

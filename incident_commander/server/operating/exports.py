@@ -4,10 +4,11 @@ import contextlib
 from collections.abc import AsyncIterator
 from functools import partial
 
-from ..aws import Aws, AwsError
-from ..domain.health import HealthRow
-from ..domain.settings import Settings
-from ..views.operations import Operations
+from incident_commander.core.aws.sdk import Aws, AwsError
+from incident_commander.core.health import HealthRow
+from incident_commander.core.settings import Settings
+from incident_commander.web.views.operations import Operations
+
 from .cloudwatch.metrics import MIRROR_ROW, publish
 from .jobs import Job, every, in_background
 from .mirror import Mirror, MirrorDiffers

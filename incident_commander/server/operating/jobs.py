@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 
 from prometheus_client import Counter
 
-from ..store.upkeep.outage import brief, is_outage
+from incident_commander.core.store.upkeep.outage import brief, is_outage
 
 Job = Callable[[], Awaitable[object]]
 

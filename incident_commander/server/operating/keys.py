@@ -11,12 +11,12 @@ from pathlib import Path
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
-from ..consensus.keys import GivenKeys
-from ..consensus.known_keys import known_keys
-from ..domain.ballot import VOTERS, Voter
-from ..domain.settings import BadSettings, Settings
-from ..store import Database
-from ..store.ledger_key import LedgerKey
+from incident_commander.core.fixes.ballot import VOTERS, Voter
+from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.core.store import Database
+from incident_commander.core.store.ledger_key import LedgerKey
+from incident_commander.fixes.consensus.keys import GivenKeys
+from incident_commander.fixes.consensus.known_keys import known_keys
 
 LEDGER_FILE = "ledger.pem"
 SHORTEST = 32
@@ -137,9 +137,9 @@ def _secret(setting: str) -> str:
 
 async def _from_secrets_manager(name: str) -> str:
     # Importing the AWS client is slow, so only do it if it is used.
-    from ..aws import Aws, AwsError
-    from ..aws.errors import Denied, NotFound, Rejected
-    from ..consensus.aws_keys import read_secret
+    from incident_commander.core.aws.sdk import Aws, AwsError
+    from incident_commander.core.aws.sdk.errors import Denied, NotFound, Rejected
+    from incident_commander.fixes.consensus.aws_keys import read_secret
 
     aws = Aws()
     try:

@@ -6,11 +6,12 @@ from collections.abc import Mapping
 from cryptography.fernet import InvalidToken
 from pydantic import JsonValue
 
-from ..domain.settings import Settings
-from ..store import Database
-from ..store.encrypted import EncryptedValues
-from ..store.ledger_key import LedgerKey
-from ..store.upkeep.before_start import read_value
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+from incident_commander.core.store.encrypted import EncryptedValues
+from incident_commander.core.store.ledger_key import LedgerKey
+from incident_commander.core.store.upkeep.before_start import read_value
+
 from .keys import LEDGER_FILE, given_ledger_key
 from .parts import Part
 

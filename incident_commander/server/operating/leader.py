@@ -10,10 +10,11 @@ from typing import Protocol
 
 from prometheus_client import Counter, Gauge
 
-from ..domain.settings import Settings
+from incident_commander.core.settings import Settings
+from incident_commander.core.store.upkeep.outage import despite_outages
+from incident_commander.core.store.url import sqlite_file
+
 from ..process import AlreadyRunning, single_process
-from ..store.upkeep.outage import despite_outages
-from ..store.url import sqlite_file
 from .jobs import Job, in_background
 
 TRY_SECONDS = 1.0
@@ -45,7 +46,7 @@ def leader_lock(settings: Settings) -> LeaderLock:
         # The second file is the one that earlier versions lock.
         return _FileLock(file.with_name(f"{file.name}.lock"), settings.data_dir / "worker-0.lock")
     # Importing PostgreSQL's driver is slow, so only do it if it is used.
-    from ..store.upkeep.session_lock import SessionLock
+    from incident_commander.core.store.upkeep.session_lock import SessionLock
 
     return SessionLock(settings.resolved_database_url())
 

@@ -5,10 +5,10 @@ import time
 from collections.abc import Callable
 from datetime import timedelta
 
-from ..domain.base import UtcDatetime, Value
-from ..domain.health import HealthRow
-from ..paging.service import STALLED_SECONDS
-from ..store import Database
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.health import HealthRow
+from incident_commander.core.store import Database
+from incident_commander.oncall.service import STALLED_SECONDS
 
 REPORT_SECONDS = 3.0
 """How often the leader stores its status. This also tests that it can write."""

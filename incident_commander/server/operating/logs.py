@@ -11,8 +11,8 @@ import sys
 import structlog
 from structlog.typing import EventDict, Processor
 
-from ..domain.log_context import log_fields
-from ..domain.settings import Settings
+from incident_commander.core.settings import Settings
+from incident_commander.core.utilities.log_context import log_fields
 
 _INCIDENT = re.compile(r"\bincident=<([\w-]+)>")
 _WITH_OWN_HANDLER = ("dbos", "_granian")

@@ -9,10 +9,10 @@ from collections.abc import Mapping, Sequence
 
 from pydantic import AliasPath, BaseModel, Field
 
-from ..aws import Aws, Pascal
-from ..domain.base import canonical_json
-from ..domain.event import Event
-from ..store import Database
+from incident_commander.core.aws.sdk import Aws, Pascal
+from incident_commander.core.base import canonical_json
+from incident_commander.core.event import Event
+from incident_commander.core.store import Database
 
 PERMISSIONS = ("dynamodb:PutItem", "dynamodb:Query")
 PAGE = 500

@@ -4,8 +4,8 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable
 
-from ..domain.health import HealthRow
-from ..store.upkeep.outage import brief
+from incident_commander.core.health import HealthRow
+from incident_commander.core.store.upkeep.outage import brief
 
 SLOW_SECONDS = 10.0
 """How long a part may take to start before it is reported as down."""

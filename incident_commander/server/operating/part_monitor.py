@@ -7,11 +7,12 @@ import time
 from collections.abc import Hashable
 from pathlib import Path
 
-from ..domain.health import HealthRow
-from ..domain.settings import Settings
-from ..domain.texts.redaction import redact_secrets
-from ..domain.texts.wording import full_stop
-from ..store import Database
+from incident_commander.core.health import HealthRow
+from incident_commander.core.privacy.redaction import redact_secrets
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+from incident_commander.core.texts.wording import full_stop
+
 from .essential_files import ESSENTIAL_FILES
 from .last_good import store_snapshots
 from .parts import PARTS, Part

@@ -5,10 +5,10 @@ from collections.abc import Callable, Mapping, Sequence
 
 from pydantic import JsonValue
 
-from ..domain.health import HealthRow
-from ..domain.texts.messages import some_of
-from ..paging.service import Notifications
-from ..store import Database
+from incident_commander.core.health import HealthRow
+from incident_commander.core.store import Database
+from incident_commander.core.texts.messages import some_of
+from incident_commander.oncall.service import Notifications
 
 MAX_NAMED = 3
 """How many parts the subject of a notice lists."""

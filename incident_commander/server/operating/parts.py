@@ -12,14 +12,15 @@ from typing import TypeVar
 
 from pydantic import JsonValue
 
-from ..actions.policy_file import load_policy
-from ..business.cost_file import load_costs
-from ..domain.settings import BadSettings, Settings, default_of
-from ..extensions.entry_points import built_in, declared
-from ..ingest.queue_messages import Queue
-from ..ingest.webhooks.sender_file import find_sender_files, load_senders
-from ..reasoning.endpoints.endpoint import endpoint_of
-from ..reasoning.models import load_models
+from incident_commander.alerts.queue_messages import Queue
+from incident_commander.alerts.webhooks.sender_file import find_sender_files, load_senders
+from incident_commander.core.extensions.entry_points import built_in, declared
+from incident_commander.core.settings import BadSettings, Settings, default_of
+from incident_commander.fixes.policy.policy_file import load_policy
+from incident_commander.incidents.impact.cost_file import load_costs
+from incident_commander.llm.endpoints.endpoint import endpoint_of
+from incident_commander.llm.models import load_models
+
 from .data_folder import require_writable
 
 T = TypeVar("T")
@@ -115,21 +116,22 @@ def _keep_usable(entries: Iterable[T], check: Callable[[T], object]) -> list[T]:
 
 
 def _check_urls(urls: list[str]) -> None:
-    from ..paging.channels import channels_of
+    from incident_commander.oncall.channels import channels_of
 
     channels_of(urls, "correct IC_NOTIFY_URLS")
 
 
 def _check_routes(settings: Settings) -> None:
+    from incident_commander.web.setup.saved import NOTHING_SAVED
+
     from ..connections import routing_of
-    from ..onboarding.saved import NOTHING_SAVED
 
     routing_of(settings.model_copy(update={"notify_urls": []}), NOTHING_SAVED)
 
 
 def _snapshot_routes(settings: Settings) -> JsonValue:
-    from ..paging.routes.documents import document_of
-    from ..paging.routes.routing_file import load_routing
+    from incident_commander.oncall.routes.documents import document_of
+    from incident_commander.oncall.routes.routing_file import load_routing
 
     return document_of(load_routing(settings.notify_file)) if settings.notify_file else None
 
@@ -141,13 +143,13 @@ def _check_slack(settings: Settings) -> None:
 
 
 def _check_tracker(settings: Settings) -> None:
-    from ..paging.channels.trackers import tracker_of
+    from incident_commander.oncall.channels.trackers import tracker_of
 
     tracker_of(settings)
 
 
 def _check_status_page(settings: Settings) -> None:
-    from ..views.reports.status.file import load_status_file
+    from incident_commander.web.views.reports.status.file import load_status_file
 
     load_status_file(settings.status_file)
 
@@ -159,14 +161,14 @@ def _read_resource_names(settings: Settings) -> JsonValue:
 
 
 def _snapshot_topology(settings: Settings) -> JsonValue:
-    from ..telemetry.topology_file import TopologyFile
+    from incident_commander.telemetry.topology_file import TopologyFile
 
     return TopologyFile(settings.topology_file).dump_statements() if settings.topology_file else None
 
 
 def _check_source(name: str, settings: Settings) -> None:
     """Create the built-in telemetry source that has this entry point."""
-    from ..telemetry.sources import Sources
+    from incident_commander.telemetry.sources import Sources
 
     add = built_in("telemetry_sources")[name]
     assert callable(add)
@@ -182,25 +184,25 @@ def _check_jaeger(settings: Settings) -> None:
 
 
 def _check_queries(settings: Settings) -> None:
-    from ..telemetry.prometheus.queries import load_queries
+    from incident_commander.telemetry.prometheus.queries import load_queries
 
     load_queries(settings.prometheus_queries)
 
 
 def _check_cloudwatch_metrics(settings: Settings) -> None:
-    from ..telemetry.aws import load_readings
+    from incident_commander.platforms.aws.telemetry import load_readings
 
     load_readings(settings.cloudwatch_metrics)
 
 
 def _check_datadog_metrics(settings: Settings) -> None:
-    from ..telemetry.datadog.readings import load_readings
+    from incident_commander.telemetry.datadog.readings import load_readings
 
     load_readings(settings.datadog_metrics)
 
 
 def _check_repositories(settings: Settings) -> None:
-    from ..telemetry.connected import deploy_diffs_of
+    from incident_commander.telemetry.connected import deploy_diffs_of
 
     if settings.repositories.strip():
         deploy_diffs_of(settings, None)
@@ -229,13 +231,13 @@ def _check_runbook_folder(settings: Settings) -> None:
 
 
 def _check_runbook_links(settings: Settings) -> None:
-    from ..reasoning.investigation.runbooks.links import RunbookSites
+    from incident_commander.llm.investigation.runbooks.links import RunbookSites
 
     RunbookSites.of(settings)
 
 
 def _check_mcp_servers(settings: Settings) -> None:
-    from ..reasoning.investigation.mcp_tools.servers_file import load_servers
+    from incident_commander.llm.investigation.mcp_tools.servers_file import load_servers
 
     if settings.mcp_servers_file is not None:
         load_servers(settings.mcp_servers_file)

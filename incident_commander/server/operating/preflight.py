@@ -6,12 +6,13 @@ from collections.abc import Callable, Iterator
 from difflib import get_close_matches
 from pathlib import Path
 
-from ..access import require_safe_bind, token_source
-from ..access.identity import group_roles
-from ..access.senders import Senders
-from ..domain.settings import BadSettings, Settings
-from ..domain.texts.env_file import env_values, unread_lines
-from ..store.url import sqlite_file
+from incident_commander.core.access import require_safe_bind, token_source
+from incident_commander.core.access.identity import group_roles
+from incident_commander.core.access.senders import Senders
+from incident_commander.core.files.env_file import env_values, unread_lines
+from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.core.store.url import sqlite_file
+
 from .data_folder import require_writable
 from .keys import LEDGER_FILE, given_ledger_key
 from .parts import PARTS
@@ -68,7 +69,7 @@ def _people(settings: Settings) -> None:
     group_roles(settings)
     Senders(settings.alert_secrets)
     if settings.oidc_issuer:
-        from ..access.oidc import Provider
+        from incident_commander.core.access.oidc import Provider
 
         Provider(settings)
 

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from ..store import Database
+from incident_commander.core.store import Database
 
 LOOK_SECONDS = 10.0
 _PROGRESS = "masked_search_rows"

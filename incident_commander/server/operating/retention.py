@@ -11,13 +11,13 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-from ..domain.base import IncidentId
-from ..domain.event import INSTALLATION, NewEvent
-from ..domain.settings import Settings
-from ..store import Database, LedgerBroken, LedgerReport
-from ..store.chain import Archived
-from ..store.upkeep.archive import export
-from ..store.upkeep.private_files import written_whole
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import INSTALLATION, NewEvent
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database, LedgerBroken, LedgerReport
+from incident_commander.core.store.chain import Archived
+from incident_commander.core.store.upkeep.archive import export
+from incident_commander.core.store.upkeep.private_files import written_whole
 
 EVERY_SECONDS = 6 * 3600.0
 INCIDENTS_PER_FILE = 25

@@ -7,12 +7,19 @@ from typing import TYPE_CHECKING
 
 from sqlalchemy.exc import SQLAlchemyError
 
-from ..domain.settings import BadSettings, Settings
-from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing, UnsupportedDatabase
+from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.core.store import (
+    Database,
+    DatabaseUnusable,
+    LedgerKeyUnusable,
+    SchemaMissing,
+    UnsupportedDatabase,
+)
+
 from .keys import LEDGER_FILE, database_of
 
 if TYPE_CHECKING:
-    from ..onboarding.saved import SavedWithRoutes
+    from incident_commander.web.setup.saved import SavedWithRoutes
 
 
 @contextlib.asynccontextmanager
@@ -37,7 +44,7 @@ def saved_settings(settings: Settings) -> "SavedWithRoutes":
 
     If there is no usable database, the result is empty.
     """
-    from ..onboarding.saved import NOTHING_SAVED, load_saved_with_routes  # Apprise loads slowly
+    from incident_commander.web.setup.saved import NOTHING_SAVED, load_saved_with_routes  # Apprise loads slowly
 
     async def read() -> "SavedWithRoutes":
         async with existing_database(settings) as database:

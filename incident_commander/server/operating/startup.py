@@ -8,14 +8,15 @@ from typing import TypeVar
 
 from pydantic import JsonValue
 
-from ..domain.settings import BadSettings, Settings, read_settings, read_valid_settings
-from ..domain.switched_off import SwitchedOff
-from ..paging.routes.documents import document_of
-from ..paging.routes.stored import SAVED_ROUTES
+from incident_commander.core.settings import BadSettings, Settings, read_settings, read_valid_settings
+from incident_commander.core.store import DatabaseUnusable, NewerData, check_data_version
+from incident_commander.core.store.upkeep.before_start import has_incidents, read_value
+from incident_commander.core.store.upkeep.outage import is_outage
+from incident_commander.core.switched_off import SwitchedOff
+from incident_commander.oncall.routes.documents import document_of
+from incident_commander.oncall.routes.stored import SAVED_ROUTES
+
 from ..process import KILL_SECONDS, has_installation_id
-from ..store import DatabaseUnusable, NewerData, check_data_version
-from ..store.upkeep.before_start import has_incidents, read_value
-from ..store.upkeep.outage import is_outage
 from .keys import KeyUnavailable, given_ledger_key
 from .last_good import NothingStored, read_snapshot
 from .leadership import STATUS

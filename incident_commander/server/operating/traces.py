@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator
 
 from opentelemetry.trace import NoOpTracer, Tracer
 
-from ..domain.settings import Settings
+from incident_commander.core.settings import Settings
 
 _EXPORT_SECONDS = 3
 

@@ -1,6 +1,7 @@
 """`scripts/docs --generate`: writes the generated pages of `docs/reference/`."""
 
-from ..domain.settings import PROJECT
+from incident_commander.core.settings import PROJECT
+
 from .pages import generated_pages
 
 if __name__ == "__main__":

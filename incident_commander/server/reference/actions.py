@@ -4,11 +4,19 @@ import re
 from pathlib import Path
 from typing import get_args
 
-from ..actions.catalogue import ActionSpec, ArgumentSpec, ChoiceArgument, NumberArgument, Precondition, load_catalogue
-from ..actions.settings import setting_groups
-from ..domain.files.toml import read_toml
-from ..domain.findings import FaultKind
-from ..domain.texts.wording import listed
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.files.toml import read_toml
+from incident_commander.core.texts.wording import listed
+from incident_commander.fixes.catalogue import (
+    ActionSpec,
+    ArgumentSpec,
+    ChoiceArgument,
+    NumberArgument,
+    Precondition,
+    load_catalogue,
+)
+from incident_commander.fixes.settings import setting_groups
+
 from .markdown import duration, names, table
 
 _PRECONDITIONS: dict[Precondition, str] = {

@@ -3,8 +3,9 @@
 from pathlib import Path
 from typing import get_args
 
-from ..domain.event import EventKind
-from ..domain.files.toml import read_toml
+from incident_commander.core.event import EventKind
+from incident_commander.core.files.toml import read_toml
+
 from .markdown import table
 
 
@@ -12,7 +13,7 @@ def kinds() -> str:
     """Return a table for each group of events. Raises ValueError if `events.toml` has missing or unknown kinds."""
     groups = read_toml(Path(__file__).with_name("events.toml"))
     if different := {kind for group in groups.values() for kind in group} ^ set(get_args(EventKind)):
-        raise ValueError(f"reference/events.toml and EventKind differ in {sorted(different)}")
+        raise ValueError(f"server/reference/events.toml and EventKind differ in {sorted(different)}")
     return "\n\n".join(
         f"## {title}\n\n" + table(("Kind", "Meaning"), ((f"`{kind}`", meaning) for kind, meaning in group.items()))
         for title, group in groups.items()

@@ -10,8 +10,9 @@ from typing import Annotated, Literal, get_args, get_origin
 from pydantic import BaseModel
 from pydantic.fields import FieldInfo
 
-from ..domain.files.toml import read_toml
-from ..domain.plan import ActionName
+from incident_commander.core.files.toml import read_toml
+from incident_commander.core.fixes.plan import ActionName
+
 from .markdown import names, table
 
 _FILES = {
@@ -80,7 +81,7 @@ def _described() -> dict[str, dict[str, str]]:
 
 def _meanings(path: str, actual: set[str]) -> dict[str, str]:
     if different := actual ^ _described()[path].keys():
-        raise ValueError(f"[{path}] of reference/file_keys.toml and the code differ in {sorted(different)}")
+        raise ValueError(f"[{path}] of server/reference/file_keys.toml and the code differ in {sorted(different)}")
     return _described()[path]
 
 

@@ -3,8 +3,9 @@
 from collections.abc import Sequence
 from pathlib import Path
 
-from ...domain.base import ServiceName, UtcDatetime, Value
-from ...domain.telemetry import AlertSignal, MetricSeries
+from incident_commander.core.base import ServiceName, UtcDatetime, Value
+from incident_commander.core.telemetry import AlertSignal, MetricSeries
+
 from ..fields import SERVICES, moment, number, others, pick, service, shown, text
 from .documents import CaseFolderError, Unusable, read_object
 

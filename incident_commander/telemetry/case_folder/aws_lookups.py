@@ -3,9 +3,10 @@
 from collections.abc import Sequence
 from pathlib import Path
 
-from ...domain.aws_lookups.results import AwsLookup
+from incident_commander.core.aws.lookups.results import AwsLookup
+
 from .documents import Skipped
-from .reading import valid_lines
+from .exact_export import valid_lines
 
 
 def read_lookups(path: Path) -> tuple[tuple[AwsLookup, ...], Skipped]:

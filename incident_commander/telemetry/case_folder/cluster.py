@@ -8,13 +8,14 @@ from datetime import datetime, timedelta
 from functools import cache
 from pathlib import Path
 
-from ...domain.base import utc_now
-from ...domain.provenance import Provenance
-from ...domain.telemetry import Change, LogRecord, Observations, Topology, Window
-from ...kube.redaction import redacted
-from ..kubernetes.container_logs import dumped_logs
-from ..kubernetes.rollouts import rollouts
-from ..kubernetes.topology import topology_of
+from incident_commander.core.base import utc_now
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import Change, LogRecord, Observations, Topology, Window
+from incident_commander.platforms.kubernetes.client.redaction import redacted
+from incident_commander.platforms.kubernetes.telemetry.container_logs import dumped_logs
+from incident_commander.platforms.kubernetes.telemetry.rollouts import rollouts
+from incident_commander.platforms.kubernetes.telemetry.topology import topology_of
+
 from ..topology.merging import merged_topology
 from .dump.files import lacking, read_dumps
 

@@ -6,9 +6,10 @@ from typing import get_args
 
 from pydantic import JsonValue, ValidationError
 
-from ...domain.account import ApiCall
-from ...domain.base import ServiceName
-from ...domain.telemetry import Change, ChangeKind, GitOps, ReleaseStep, Service, ServiceKind, Topology
+from incident_commander.core.aws.account import ApiCall
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change, ChangeKind, GitOps, ReleaseStep, Service, ServiceKind, Topology
+
 from ..fields import SERVICES, TIMES, Fields, moment, number, pick, service, shown, text
 from .documents import Entry, Skipped, Unusable, read_document, read_entries
 

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from pydantic import JsonValue
 
-from ...domain.files.text import narrow_blocks
-from ...domain.telemetry import Gap, Signal
+from incident_commander.core.files.text import narrow_blocks
+from incident_commander.core.telemetry import Gap, Signal
 
 COMPRESSED = ".gz"
 """The suffix of files that are compressed with gzip."""

@@ -12,11 +12,12 @@ from typing import Literal, Self, TypeVar
 import numpy as np
 from pydantic import ConfigDict, Field, TypeAdapter, ValidationError, model_validator
 
-from ...domain.account import AccountState
-from ...domain.base import ServiceName, UtcDatetime, Value
-from ...domain.findings import Impact
-from ...domain.provenance import Provenance
-from ...domain.telemetry import AlertSignal, Gap, LogRecord, MetricSeries, Signal, Topology, Window
+from incident_commander.core.aws.account import AccountState
+from incident_commander.core.base import ServiceName, UtcDatetime, Value
+from incident_commander.core.diagnosis.findings import Impact
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import AlertSignal, Gap, LogRecord, MetricSeries, Signal, Topology, Window
+
 from ..fields import Fields, others, seconds, shown, text
 from ..log_parsing.levels import stated_level
 from .context import SOURCE

@@ -7,22 +7,33 @@ from operator import itemgetter
 from pathlib import Path
 from typing import TypeVar
 
-from ...domain.base import ServiceName
-from ...domain.findings import Impact
-from ...domain.provenance import Provenance
-from ...domain.telemetry import Gap, LogRecord, MetricSeries, Observations, Signal, Span, Topology, Window, from_epoch
-from ...domain.texts.missing_data import UNKNOWN_FILE_NAME
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Impact
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import (
+    Gap,
+    LogRecord,
+    MetricSeries,
+    Observations,
+    Signal,
+    Span,
+    Topology,
+    Window,
+    from_epoch,
+)
+from incident_commander.core.texts.missing_data import UNKNOWN_FILE_NAME
+
 from .alert import FILE as ALERT
 from .alert import CaseAlert, read_alert
 from .aws_lookups import read_lookups
 from .context import read_commits, read_deploys, read_flags, read_topology
 from .documents import COMPRESSED, CaseFolderError, Skipped
 from .dump.files import NAMES, dump_files
+from .exact_export import ReadingFile, read_accounts, read_reading, read_series, read_signals
 from .hosts import read_hosts
 from .instances import by_service
 from .logs import read_logs, read_patterns
 from .metrics import DAYS_AFTER, DAYS_BEFORE, read_metrics
-from .reading import ReadingFile, read_accounts, read_reading, read_series, read_signals
 from .status import read_status
 from .traces import read_traces
 

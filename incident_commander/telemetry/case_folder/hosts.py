@@ -5,9 +5,10 @@ from pathlib import Path
 
 from pydantic import ConfigDict
 
-from ...domain.hosts import HostState
+from incident_commander.core.hosts import HostState
+
 from .documents import Skipped
-from .reading import valid_lines
+from .exact_export import valid_lines
 
 MAX_HOSTS = 200
 """The number of hosts that are read from a case. It is ten times as many as a live diagnosis contacts."""

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from ...domain.telemetry import Change, MetricSeries
+from incident_commander.core.telemetry import Change, MetricSeries
 
 _ADDS_UP = re.compile(r"(^|[_.])(total|count|requests|errors|throughput|request_rate)$", re.IGNORECASE)
 """A pattern for metrics that count events. They are summed across instances. Other metrics are averaged."""

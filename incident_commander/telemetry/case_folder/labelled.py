@@ -3,8 +3,9 @@
 import tempfile
 from pathlib import Path
 
-from ...domain.base import ServiceName, Value
-from ...domain.findings import FaultKind
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.findings import FaultKind
+
 from .documents import CaseFolderError
 from .folder import CaseFolder
 from .writing import write_case

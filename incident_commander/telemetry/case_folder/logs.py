@@ -6,14 +6,15 @@ from pathlib import Path
 
 from pydantic import JsonValue
 
-from ...domain.telemetry import LogRecord, LogSummary
-from ...domain.texts.redaction import redact
+from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.telemetry import LogRecord, LogSummary
+
 from ..fields import SERVICES, Fields, number, pick, service, shown, text
 from ..log_parsing.field_names import LOGGERS
 from ..log_parsing.records import layers, read_fields, service_in, time_in
 from ..log_parsing.split_lines import whole_documents
 from .documents import Skipped, read_entries, read_lines
-from .reading import VERBATIM, verbatim_record
+from .exact_export import VERBATIM, verbatim_record
 
 _TEMPLATES = ("signature", "template", "pattern", "message")
 _NEGATIVE = frozenset(("negative", "bad", "error", "warn", "warning", "critical"))

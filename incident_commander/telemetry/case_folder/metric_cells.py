@@ -5,8 +5,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, tzinfo
 
-from ...domain.spreadsheet.numbers import AmbiguousNumber, decimal_marks, quantity
-from ...domain.spreadsheet.times import ROUNDED, moment
+from incident_commander.core.spreadsheet.numbers import AmbiguousNumber, decimal_marks, quantity
+from incident_commander.core.spreadsheet.times import ROUNDED, moment
+
 from ..fields import number, seconds, shown
 
 _WITH_COMMA = re.compile(r"-?\d+(,\d+)?", re.ASCII)

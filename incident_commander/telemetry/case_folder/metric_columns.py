@@ -9,8 +9,9 @@ import numpy as np
 import pyarrow as pa
 from pyarrow import csv
 
-from ...domain.files.text import plain_text
-from ...domain.spreadsheet.header import clean_cell
+from incident_commander.core.files.text import plain_text
+from incident_commander.core.spreadsheet.header import clean_cell
+
 from ..fields import service
 from .metric_rows import MISSING, Block, Layout, PlaceArray, Rows, metric_name, with_instance
 

@@ -9,10 +9,11 @@ from operator import itemgetter
 import numpy as np
 import numpy.typing as npt
 
-from ...domain.base import ServiceName
-from ...domain.files.text import plain_text
-from ...domain.spreadsheet.header import Header, clean_cell
-from ...domain.telemetry import FloatArray
+from incident_commander.core.base import ServiceName
+from incident_commander.core.files.text import plain_text
+from incident_commander.core.spreadsheet.header import Header, clean_cell
+from incident_commander.core.telemetry import FloatArray
+
 from ..fields import service
 from .documents import Skipped
 from .metric_cells import Notation

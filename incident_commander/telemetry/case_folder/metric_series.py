@@ -8,8 +8,9 @@ from typing import TypeVar
 import numpy as np
 import numpy.typing as npt
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import FloatArray, MetricSeries
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import FloatArray, MetricSeries
+
 from .metric_rows import OF_INSTANCE, PlaceArray, Rows
 
 IntArray = npt.NDArray[np.int64]

@@ -11,9 +11,10 @@ from pathlib import Path
 
 import numpy as np
 
-from ...domain.files.text import plain_text
-from ...domain.spreadsheet.header import WORKBOOKS, BadSheet, Column, find_header
-from ...domain.telemetry import MetricSeries
+from incident_commander.core.files.text import plain_text
+from incident_commander.core.spreadsheet.header import WORKBOOKS, BadSheet, Column, find_header
+from incident_commander.core.telemetry import MetricSeries
+
 from ..fields import TIMES
 from .documents import Skipped, Unusable, read_blocks
 from .metric_cells import Notation, decimal_mark

@@ -7,8 +7,9 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
 
-from ...analysis.anomalies.deviations import deviation_of_each, deviations_in
-from ...domain.telemetry import MetricSeries, Observations, Window
+from incident_commander.core.telemetry import MetricSeries, Observations, Window
+from incident_commander.diagnosis.anomalies.deviations import deviation_of_each, deviations_in
+
 from .folder import CaseFolder
 
 _LATER = timedelta(minutes=5)

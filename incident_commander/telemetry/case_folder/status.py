@@ -6,7 +6,8 @@ from pathlib import Path
 
 from pydantic import JsonValue
 
-from ...domain.telemetry import ProviderIncident
+from incident_commander.core.telemetry import ProviderIncident
+
 from ..fields import Fields, moment, pick, service, shown, text
 from .documents import Skipped, Unusable, read_document
 

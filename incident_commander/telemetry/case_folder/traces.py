@@ -4,7 +4,8 @@ from pathlib import Path
 
 from pydantic import JsonValue
 
-from ...domain.telemetry import Span
+from incident_commander.core.telemetry import Span
+
 from ..fields import SERVICES, moment, number, others, pick, service, shown, text
 from .documents import Entry, Skipped, read_entries, read_lines
 

@@ -8,8 +8,9 @@ from pathlib import Path
 
 from pydantic import JsonValue
 
-from ...domain.base import Value
-from ...domain.telemetry import Change, LogRecord, MetricSeries, Observations, Span, from_epoch
+from incident_commander.core.base import Value
+from incident_commander.core.telemetry import Change, LogRecord, MetricSeries, Observations, Span, from_epoch
+
 from ..fields import Fields
 from .alert import FILE as ALERT
 from .alert import CaseAlert
@@ -17,6 +18,7 @@ from .aws_lookups import lookups_text
 from .context import FAILURE, SOURCE
 from .documents import COMPRESSED
 from .dump.files import dump_text
+from .exact_export import SAMPLED, VERBATIM, Described, ReadingFile, StoredAlert, StoredSeries, accounts_text
 from .folder import (
     ACCOUNTS,
     CLUSTER,
@@ -38,7 +40,6 @@ from .folder import (
     CaseFolder,
 )
 from .hosts import hosts_text
-from .reading import SAMPLED, VERBATIM, Described, ReadingFile, StoredAlert, StoredSeries, accounts_text
 
 
 def write_case(folder: Path, case: CaseFolder, *, compress: bool = False) -> None:

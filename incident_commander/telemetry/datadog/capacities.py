@@ -7,10 +7,11 @@ from dataclasses import replace
 
 import numpy as np
 
-from ...domain.base import ServiceName
-from ...domain.ports import SourceUnavailable
-from ...domain.risk import UTILIZATIONS, Capacities, Capacity
-from ...domain.telemetry import Gap, MetricSeries, Window
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.risk import UTILIZATIONS, Capacities, Capacity
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, MetricSeries, Window
+
 from ..json_api import ApiError
 from .client import DatadogClient, QueriedSeries
 from .metrics import CHECK_SECONDS, Span

@@ -14,8 +14,9 @@ import httpx
 import numpy as np
 from pydantic import BaseModel, Field, JsonValue, ValidationError
 
-from ...domain.breaker import Breaker
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.core.utilities.breaker import Breaker
+
 from ..http_answers import HttpResponse, asked_pause
 from ..json_api import ApiError, RateLimitedApi, Remedies
 

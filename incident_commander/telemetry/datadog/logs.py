@@ -6,9 +6,10 @@ import time
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
-from ...domain.base import ServiceName
-from ...domain.source_links import DatadogLogsLink
-from ...domain.telemetry import Gap, LogRecord
+from incident_commander.core.base import ServiceName
+from incident_commander.core.source_links import DatadogLogsLink
+from incident_commander.core.telemetry import Gap, LogRecord
+
 from ..fields import Fields, moment, pick, text
 from ..log_pages import A_PAGE, LogPages, Page
 from ..log_parsing.field_names import MESSAGES

@@ -12,11 +12,12 @@ from itertools import islice
 
 import numpy as np
 
-from ...domain.base import ServiceName
-from ...domain.ports import SourceUnavailable
-from ...domain.source_links import DatadogMetricLink
-from ...domain.telemetry import Gap, Incomplete, MetricSeries, Window, from_epoch
-from ...domain.texts.messages import some_of
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.source_links import DatadogMetricLink
+from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Window, from_epoch
+from incident_commander.core.texts.messages import some_of
+
 from ..json_api import ApiError
 from ..source import metric_gaps
 from ..ttl_cache import TtlCache

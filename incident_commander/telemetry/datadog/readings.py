@@ -8,8 +8,9 @@ from typing import Annotated, Literal, Self
 
 from pydantic import Field, ValidationError, model_validator
 
-from ...domain.base import Value
-from ...domain.files.toml import TomlFile, explained, load_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import TomlFile, explained, load_toml
+
 from ..source import SourceMisconfigured
 
 OPERATION = "{operation}"

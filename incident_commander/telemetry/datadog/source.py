@@ -8,11 +8,12 @@ from decimal import Decimal
 from pathlib import Path
 from typing import TypeVar
 
-from ...domain.breaker import Breaker
-from ...domain.ports import SourceUnavailable
-from ...domain.risk import Capacities, Capacity
-from ...domain.telemetry import Gap, Incomplete, LogRecord, MetricSeries, Signal, Window, gaps_of
-from ...domain.texts.wording import counted
+from incident_commander.core.diagnosis.risk import Capacities, Capacity
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, MetricSeries, Signal, Window, gaps_of
+from incident_commander.core.texts.wording import counted
+from incident_commander.core.utilities.breaker import Breaker
+
 from ..http_source import HttpSource
 from ..json_api import REQUEST_SECONDS, ApiError, checked_secret, checked_url
 from ..source import SourceMisconfigured, SourceState, told

@@ -7,7 +7,8 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from ...analysis.meaning.exception_lines import is_exception_line
+from incident_commander.diagnosis.meaning.exception_lines import is_exception_line
+
 from ..log_parsing.access_logs import request_in_text
 from ..log_parsing.continuations import CONTINUATION, is_header_of
 from ..log_parsing.levels import COMPLAINTS, Level

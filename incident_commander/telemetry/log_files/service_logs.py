@@ -11,8 +11,9 @@ from datetime import UTC, datetime
 from itertools import chain, pairwise
 from typing import BinaryIO
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Gap, LogRecord, LogSearch
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Gap, LogRecord, LogSearch
+
 from ..log_parsing.levels import COMPLAINTS
 from ..log_parsing.lines import read_line
 from ..source import SourceState, State

@@ -12,14 +12,15 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import Self
 
-from ...domain.base import ServiceName
-from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Gap, Incomplete, LogRecord, LogSearch, Window
-from ...domain.texts.messages import some_of
-from ...domain.texts.wording import counted
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, LogSearch, Window
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.wording import counted
+
 from ..source import LastSeen, SourceState, State
 from ..topology_file import LogPattern, ServiceFacts
-from .reading import LogScan
+from .service_logs import LogScan
 
 READ_SECONDS = 20.0  # anything that is not read by then is reported as a gap
 _PARSE_SECONDS = 0.08  # for the entries that are kept of one service, which are parsed after the reading has ended

@@ -3,10 +3,11 @@
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Gap
-from ...domain.texts.redaction import redact
-from ...domain.texts.wording import date_time, one_line
+from incident_commander.core.base import ServiceName
+from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.telemetry import Gap
+from incident_commander.core.texts.wording import date_time, one_line
+
 from ..log_parsing.lines import read_line
 from .entries import Entry, entries_of
 from .lines import Line

@@ -3,7 +3,8 @@
 import re
 from collections.abc import Iterable, Iterator
 
-from ...domain.telemetry import Gap
+from incident_commander.core.telemetry import Gap
+
 from .lines import Line
 from .time_shifts import MIN_SHIFT_SECONDS
 

@@ -7,8 +7,9 @@ from typing import Annotated
 
 from pydantic import AfterValidator, Field
 
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+
 from .time_zones import ZONE_PATTERN
 
 

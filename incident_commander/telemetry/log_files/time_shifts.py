@@ -8,8 +8,9 @@ from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime, tzinfo
 from typing import NamedTuple
 
-from ...domain.telemetry import Gap
-from ...domain.texts.wording import duration
+from incident_commander.core.telemetry import Gap
+from incident_commander.core.texts.wording import duration
+
 from .dates import MAX_CLOCK_SKEW_SECONDS, TimeStyle
 from .time_style import MAX_ZONE_DIFFERENCE_SECONDS
 from .time_zones import ABBREVIATIONS, ZONES_IN_USE, known_meaning, offset_at, zone_of

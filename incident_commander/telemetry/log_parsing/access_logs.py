@@ -8,8 +8,9 @@ from typing import Literal, NamedTuple
 
 from pydantic import field_validator
 
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+
 from ..fields import Fields, text
 from .level_table import Level
 

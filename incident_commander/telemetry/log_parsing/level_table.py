@@ -8,8 +8,9 @@ from typing import Literal, Self
 
 from pydantic import model_validator
 
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+
 from .search_words import WORDS
 
 Level = Literal["DEBUG", "INFO", "WARN", "ERROR", "FATAL"]

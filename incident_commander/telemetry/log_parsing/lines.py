@@ -5,8 +5,9 @@ from datetime import datetime
 
 from pydantic import JsonValue
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import LogRecord
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import LogRecord
+
 from ..fields import SERVICES, TIMES, Fields, name_of
 from .records import fields_in, read_fields
 

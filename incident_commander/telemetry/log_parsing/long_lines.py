@@ -4,7 +4,8 @@ import json
 
 from pydantic import JsonValue
 
-from ...analysis.meaning.exception_lines import is_exception_line
+from incident_commander.diagnosis.meaning.exception_lines import is_exception_line
+
 from .stack_traces import TRACEBACK, with_line_breaks
 
 MAX_VALUE_CHARACTERS = 16_000

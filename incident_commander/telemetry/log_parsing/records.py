@@ -9,8 +9,9 @@ from datetime import datetime
 from pydantic import JsonValue
 from pydantic_core import from_json
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import LogRecord
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import LogRecord
+
 from ..fields import Fields, flat, moment, name_of, others, pick, service, text
 from .access_logs import Request, request_in_fields, request_in_text
 from .errors import errors_in, is_error, reasons_in, with_errors

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Sequence
 
-from ...analysis.meaning.exception_lines import without_long_urls
+from incident_commander.diagnosis.meaning.exception_lines import without_long_urls
 
 TRACEBACK = "Traceback (most recent call last):"
 _MARK = "Caused by: "

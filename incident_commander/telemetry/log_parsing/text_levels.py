@@ -3,7 +3,8 @@
 import re
 from typing import NamedTuple
 
-from ...analysis.meaning.exception_lines import without_long_urls
+from incident_commander.diagnosis.meaning.exception_lines import without_long_urls
+
 from .access_logs import request_in_text
 from .level_table import Level, level_table
 from .levels import COMPLAINTS, level_of, more_severe, syslog_level

@@ -10,7 +10,8 @@ from urllib.parse import quote
 import httpx
 from pydantic import BaseModel, Field
 
-from ...domain.breaker import Breaker
+from incident_commander.core.utilities.breaker import Breaker
+
 from ..http_answers import is_late
 from ..json_api import ApiError, JsonApi, Remedies, name_of, plain_text
 

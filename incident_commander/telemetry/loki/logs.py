@@ -12,10 +12,11 @@ from collections.abc import Awaitable, Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
 
-from ...domain.base import ServiceName
-from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Gap, Incomplete, LogRecord, Suspect, Window, as_sample
-from ...domain.texts.messages import some_of
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, Suspect, Window, as_sample
+from incident_commander.core.texts.messages import some_of
+
 from ..fields import Fields, moment
 from ..json_api import ApiError
 from ..log_parsing.levels import stated_level

@@ -6,8 +6,9 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from ...domain.alert import PRACTICE_RUN_LABEL
-from ...domain.base import ServiceName
+from incident_commander.core.alert import PRACTICE_RUN_LABEL
+from incident_commander.core.base import ServiceName
+
 from ..fields import service
 from ..prometheus.naming import Label
 from ..ttl_cache import TtlCache

@@ -6,9 +6,10 @@ from urllib.parse import urlsplit
 
 import httpx
 
-from ...domain.breaker import Breaker
-from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import LogRecord, Suspect, Window
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import LogRecord, Suspect, Window
+from incident_commander.core.utilities.breaker import Breaker
+
 from ..http_source import HttpSource
 from ..json_api import REQUEST_SECONDS, checked_user
 from ..prometheus.queries import load_queries

@@ -4,7 +4,8 @@ from collections.abc import Mapping
 
 from pydantic import JsonValue
 
-from ...domain.telemetry import LogRecord
+from incident_commander.core.telemetry import LogRecord
+
 from ..fields import Fields, flat, moment
 from ..log_parsing.field_names import HOSTS, LOGGERS, PARSED
 from ..log_parsing.records import is_line, layers, read_fields, service_in, time_in

@@ -5,7 +5,8 @@ import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from ...domain.telemetry import Gap, LogRecord
+from incident_commander.core.telemetry import Gap, LogRecord
+
 from ..json_api import ApiError
 from ..log_pages import A_PAGE, LogPages, Page
 from .documents import record_of

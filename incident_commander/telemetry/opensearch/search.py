@@ -10,7 +10,8 @@ from urllib.parse import quote
 import httpx
 from pydantic import BaseModel, Field, JsonValue, ValidationError
 
-from ...domain.breaker import Breaker
+from incident_commander.core.utilities.breaker import Breaker
+
 from ..json_api import ApiError, RateLimitedApi, Remedies, name_of
 from .documents import UNUSED
 from .queries import OTHER_TIMES, TIME, between, complains

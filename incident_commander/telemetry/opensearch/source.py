@@ -8,8 +8,9 @@ from dataclasses import dataclass
 
 import httpx
 
-from ...domain.breaker import Breaker
-from ...domain.telemetry import LogRecord, Window
+from incident_commander.core.telemetry import LogRecord, Window
+from incident_commander.core.utilities.breaker import Breaker
+
 from ..http_source import HttpSource
 from ..json_api import REQUEST_SECONDS, ApiError, checked_secret, checked_url
 from ..source import SourceMisconfigured, SourceState

@@ -16,9 +16,10 @@ import httpx
 import numpy as np
 from pydantic import BaseModel, Field, JsonValue, ValidationError, model_validator
 
-from ...domain.breaker import Breaker
-from ...domain.source_links import PrometheusLink
-from ...domain.telemetry import FloatArray, Gap, Signal
+from incident_commander.core.source_links import PrometheusLink
+from incident_commander.core.telemetry import FloatArray, Gap, Signal
+from incident_commander.core.utilities.breaker import Breaker
+
 from ..json_api import A, ApiError, JsonApi, Parameters, Remedies, name_of
 from .naming import SERVICE, of_service
 from .selectors import with_unquoted_labels

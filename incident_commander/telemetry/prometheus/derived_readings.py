@@ -4,15 +4,16 @@ import json
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Set
 
-from ...analysis.meaning import Measure, Pair, failure_pattern, outcome_label, pairs_among, peer_labels
-from ...domain.discovery.programs import words_in
-from .components import Components
+from incident_commander.core.discovery.programs import words_in
+from incident_commander.diagnosis.meaning import Measure, Pair, failure_pattern, outcome_label, pairs_among, peer_labels
+
 from .naming import Label
 from .readings import MetricDefinition, Unit
 from .selectors import escaped
 from .server_requests import Requests
+from .services.components import Components
+from .services.survey import Sample, Survey, is_about_backends, is_about_requests
 from .spelling import Spelling
-from .survey import Sample, Survey, is_about_backends, is_about_requests
 
 MOST_READINGS = 120
 """The maximum number of derived definitions, which bounds the queries that they add to an investigation."""

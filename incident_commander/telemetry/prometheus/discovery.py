@@ -7,10 +7,11 @@ from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
 
-from ...analysis.meaning import measure_of
-from ...domain.base import ServiceName
-from ...domain.telemetry import Details, Gap, Suspect
-from ...domain.texts.messages import some_of
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Details, Gap, Suspect
+from incident_commander.core.texts.messages import some_of
+from incident_commander.diagnosis.meaning import measure_of
+
 from ..json_api import ApiError
 from ..ttl_cache import TtlCache
 from .client import Metadata, PrometheusClient, RangeAnswer, RangeSeries, batched, partial_gaps
@@ -21,7 +22,7 @@ from .owners import Claim, Owner
 from .pace import Grid
 from .queries import Queries
 from .selectors import escaped
-from .survey import metadata_of
+from .services.survey import metadata_of
 
 MOST_LISTED = 20_000
 """The maximum number of series that are listed for a service. This amounts to about 6 MB of labels."""

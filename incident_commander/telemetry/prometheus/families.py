@@ -7,9 +7,10 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ...domain.base import ServiceName
-from ...domain.source_links import PrometheusLink
-from ...domain.telemetry import FloatArray, MetricSeries
+from incident_commander.core.base import ServiceName
+from incident_commander.core.source_links import PrometheusLink
+from incident_commander.core.telemetry import FloatArray, MetricSeries
+
 from .client import Metadata, RangeSeries
 from .pace import Grid
 from .readings import INSTANCE_LABELS

@@ -3,8 +3,9 @@
 import asyncio
 from collections.abc import Iterator, Sequence, Set
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Details, Gap, MetricSeries
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Details, Gap, MetricSeries
+
 from .client import PrometheusClient, RangeSeries, partial_gaps
 from .metrics import Server, joined
 from .naming import SERVICE, of_service

@@ -8,21 +8,22 @@ from dataclasses import dataclass, replace
 from itertools import islice
 from typing import NamedTuple
 
-from ...domain.base import ServiceName
-from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Gap, Incomplete, MetricSeries, Topology, Window
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Topology, Window
+
 from ..json_api import ApiError
 from ..merging import first_of_each
 from ..source import metric_gaps
 from ..ttl_cache import TtlCache
 from .client import PARTIAL_REMEDY, PrometheusClient, RangeAnswer, RangeSeries, Warnings, partial_gaps
 from .cloudwatch import by_exact_names, pattern_selectors
-from .inventory import Inventory, Surveyor
 from .naming import SERVICE, Naming
 from .pace import INTERVAL, Grid, Pace
 from .queries import Queries
 from .readings import RANK, MetricDefinition
 from .selectors import one_of
+from .services.inventory import Inventory, Surveyor
 from .spelling import DOTTED_NAMES, Spelling
 
 MOST_SERVICES = 2000

@@ -5,13 +5,14 @@ The model can cite the result as evidence, so the result must come from stored s
 
 import promql_parser as promql
 
-from ...domain.ports import QueryFailed
-from ...domain.telemetry import QueriedSeries, QueryResult
+from incident_commander.core.ports import QueryFailed
+from incident_commander.core.telemetry import QueriedSeries, QueryResult
+
 from ..json_api import ApiError
+from .alert_rules.signals import OUTSIDE_SECONDS, check_size, size_query
 from .client import PrometheusClient
 from .expressions import Refused, parsed_from_outside, parts_of, restricted, selectors_of
 from .pace import Grid, Pace
-from .signals import OUTSIDE_SECONDS, check_size, size_query
 
 _FUNCTIONS = frozenset(
     {"rate", "irate", "increase", "delta", "idelta", "deriv", "changes", "resets", "abs", "ceil", "floor"}

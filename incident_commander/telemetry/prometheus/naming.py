@@ -8,7 +8,8 @@ from typing import Annotated, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
-from ...domain.base import Value
+from incident_commander.core.base import Value
+
 from .selectors import escaped as escaped
 from .selectors import is_plain, label_name, spellings
 from .spelling import with_classic_labels

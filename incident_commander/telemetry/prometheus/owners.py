@@ -5,7 +5,8 @@ from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass
 from itertools import islice
 
-from ...domain.telemetry import FormerName, Suspect
+from incident_commander.core.telemetry import FormerName, Suspect
+
 from .naming import POD_WORKLOAD, Label, Naming
 from .queries import Queries
 from .selectors import escaped, is_plain, matcher, spellings

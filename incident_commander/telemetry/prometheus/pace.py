@@ -5,7 +5,8 @@ from bisect import bisect_left
 from dataclasses import dataclass
 from typing import Self
 
-from ...domain.telemetry import Window
+from incident_commander.core.telemetry import Window
+
 from .client import Moment
 
 MOST_POINTS = 240

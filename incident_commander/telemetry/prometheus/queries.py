@@ -10,9 +10,10 @@ from typing import Self
 
 from pydantic import Field, ValidationError, model_validator
 
-from ...domain.base import Value
-from ...domain.files.toml import TomlFile, explained, load_toml
-from ...domain.telemetry import ServiceKind
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import TomlFile, explained, load_toml
+from incident_commander.core.telemetry import ServiceKind
+
 from ..source import SourceMisconfigured
 from .naming import Label, Naming, Scrapers
 from .readings import MetricDefinition, Unit, check_selectors

@@ -6,7 +6,8 @@ from typing import Literal, Self
 
 from pydantic import Field, model_validator
 
-from ...domain.base import Value
+from incident_commander.core.base import Value
+
 from .naming import SERVICE, Label, Naming, first_value
 from .selectors import is_plain, label_list, spellings
 from .spelling import Spelling

@@ -6,7 +6,8 @@ from typing import Literal, Self
 
 from pydantic import Field, model_validator
 
-from ...domain.base import Value
+from incident_commander.core.base import Value
+
 from .naming import Label, Naming
 from .readings import MetricDefinition
 

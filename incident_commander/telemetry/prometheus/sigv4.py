@@ -8,7 +8,8 @@ from urllib.parse import quote, urlencode, urlsplit
 
 import httpx
 
-from ...domain.permission import Statement, Where
+from incident_commander.core.aws.permission import Statement, Where
+
 from ..json_api import ApiError
 from ..source import SourceMisconfigured
 
@@ -65,14 +66,14 @@ class SigV4(httpx.Auth):
     """Signs requests with the process's own AWS credentials, which are renewed before they expire."""
 
     def __init__(self, signing: Signing) -> None:
-        from ...aws import Aws  # slow to import
+        from incident_commander.core.aws.sdk import Aws  # slow to import
 
         self._service = signing.service
         self._aws = Aws(signing.region)
 
     async def async_auth_flow(self, request: httpx.Request) -> AsyncGenerator[httpx.Request, httpx.Response]:
         """Sign one request. Raises ApiError if there are no credentials, or AWS refuses them."""
-        from ...aws import AwsError
+        from incident_commander.core.aws.sdk import AwsError
 
         if request.url.query:  # httpx writes a space as +, but AWS signs %20
             query = urlencode(request.url.params.multi_items(), quote_via=quote)

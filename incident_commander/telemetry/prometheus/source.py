@@ -11,11 +11,10 @@ from urllib.parse import urlsplit
 
 import httpx
 
-from ...domain.alert import PRACTICE_RUN_LABEL, Alert
-from ...domain.breaker import Breaker
-from ...domain.ports import QueryFailed, SourceUnavailable
-from ...domain.risk import Capacities, Capacity
-from ...domain.telemetry import (
+from incident_commander.core.alert import PRACTICE_RUN_LABEL, Alert
+from incident_commander.core.diagnosis.risk import Capacities, Capacity
+from incident_commander.core.ports import QueryFailed, SourceUnavailable
+from incident_commander.core.telemetry import (
     AlertSignal,
     Details,
     Firing,
@@ -27,25 +26,27 @@ from ...domain.telemetry import (
     Topology,
     Window,
 )
+from incident_commander.core.utilities.breaker import Breaker
+
 from ..http_source import HttpSource
 from ..json_api import REQUEST_SECONDS, ApiError, checked_user
 from ..source import SourceMisconfigured, SourceState, told
 from ..ttl_cache import TtlCache
-from .capacities import NAME, PAGE, POINTS, Scan
+from .alert_rules.firings import read_firings
+from .alert_rules.probe_failures import with_probe_failures
+from .alert_rules.signals import PrometheusSignals
+from .capacity.capacities import NAME, PAGE, POINTS, Scan
 from .client import PrometheusClient
 from .cloudwatch import with_resource_names
 from .connection import address_of, headers_of, matchers_of
 from .discovery import Discovery
-from .firings import read_firings
-from .inventory import Surveyor
 from .metrics import KEPT_SECONDS, PrometheusMetrics
 from .model_queries import evaluate
 from .pace import INTERVAL, Grid
-from .probe_failures import with_probe_failures
 from .queries import load_queries
-from .signals import PrometheusSignals
+from .services.inventory import Surveyor
+from .services.topology import PrometheusTopology
 from .sigv4 import Signing, SigV4
-from .topology import PrometheusTopology
 from .trial import Trial, run_trial
 
 _AMP_USD_PER_SAMPLE = Decimal("0.10") / 10**9  # https://aws.amazon.com/prometheus/pricing/

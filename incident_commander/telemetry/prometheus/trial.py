@@ -6,10 +6,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 
-from ...domain.base import utc_now
-from ...domain.telemetry import Gap, Incomplete, Suspect, Window
-from ...domain.texts.messages import some_of
-from ...domain.texts.wording import counted
+from incident_commander.core.base import utc_now
+from incident_commander.core.telemetry import Gap, Incomplete, Suspect, Window
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.wording import counted
+
 from ..json_api import ApiError
 from ..topology.renaming import is_of_machine, under_service_names
 from .discovery import Discovery

@@ -4,7 +4,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from ...analysis.changes.diffs import DEPENDENCIES, is_quiet
+from incident_commander.diagnosis.changes.diffs import DEPENDENCIES, is_quiet
 
 MOST_CHARACTERS = 64 * 1024
 """The maximum length of a deployment's diff. Analysing a longer diff would take seconds."""

@@ -4,8 +4,9 @@ import re
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import datetime, timedelta
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Change
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change
+
 from .revisions import Revision, previous_revision_of, revision_of
 
 EarlierDeploys = Callable[[ServiceName, datetime], Awaitable[Sequence[Change]]]

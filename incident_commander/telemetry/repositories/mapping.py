@@ -9,10 +9,11 @@ from typing import Literal
 
 from pydantic import TypeAdapter, ValidationError
 
-from ...domain.base import ServiceName, Value
-from ...domain.files.text import plain_text
-from ...domain.files.toml import parse_toml
-from ...domain.texts.messages import first_mistake
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.files.text import plain_text
+from incident_commander.core.files.toml import parse_toml
+from incident_commander.core.texts.messages import first_mistake
+
 from ..source import SourceMisconfigured
 
 HostKind = Literal["github", "gitlab", "local"]

@@ -4,8 +4,8 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from ...analysis.vocabulary import word_set
-from ...domain.telemetry import Change
+from incident_commander.core.telemetry import Change
+from incident_commander.diagnosis.vocabulary import word_set
 
 _COMMIT = re.compile(r"[0-9a-f]{7,40}")
 _FULL_COMMIT = re.compile(r"(?<![0-9a-zA-Z:])[0-9a-f]{40}(?![0-9a-zA-Z])")

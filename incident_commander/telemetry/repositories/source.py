@@ -8,11 +8,12 @@ from urllib.parse import urlsplit
 
 from pydantic import SecretStr
 
-from ...domain.ports import ChangesPort
-from ...domain.telemetry import Change, Gap, Incomplete, Window, gaps_of
-from ...domain.texts.messages import some_of
-from ...domain.texts.redaction import redact_diff
-from ...domain.texts.wording import counted
+from incident_commander.core.ports import ChangesPort
+from incident_commander.core.privacy.redaction import redact_diff
+from incident_commander.core.telemetry import Change, Gap, Incomplete, Window, gaps_of
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.wording import counted
+
 from ..source import LastSeen, SourceMisconfigured, SourceState
 from ..ttl_cache import TtlCache
 from .clone import Clones

@@ -2,10 +2,10 @@
 
 from collections.abc import Iterable
 
-from ...domain.base import ServiceName
-from ...domain.discovery.draft import Draft
-from ...domain.discovery.programs import program, program_in_name, words_in
-from ...domain.telemetry import Topology
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.programs import program, program_in_name, words_in
+from incident_commander.core.telemetry import Topology
 
 MOST_SERVICES = 25
 """The maximum size of a system in which calls are assumed. In a larger one, being the only database says little."""

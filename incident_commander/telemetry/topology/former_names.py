@@ -3,9 +3,9 @@
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
-from ...domain.base import ServiceName
-from ...domain.discovery.programs import program_named
-from ...domain.telemetry import FormerName, Inference, Service, Topology
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.programs import program_named
+from incident_commander.core.telemetry import FormerName, Inference, Service, Topology
 
 
 def merged_former_names(parts: Sequence[Topology], better: Mapping[str, ServiceName]) -> tuple[FormerName, ...]:

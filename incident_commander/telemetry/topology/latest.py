@@ -3,8 +3,8 @@
 import asyncio
 import time
 
-from ...domain.ports import KnownTopologyPort, NotConfigured, SourceUnavailable, TopologyPort
-from ...domain.telemetry import Gap, Topology
+from incident_commander.core.ports import KnownTopologyPort, NotConfigured, SourceUnavailable, TopologyPort
+from incident_commander.core.telemetry import Gap, Topology
 
 WAIT_SECONDS = 1.0
 """How long callers wait for a source, counted from when it was asked. Senders of alerts time out after about five."""

@@ -4,9 +4,10 @@ import re
 from collections.abc import Sequence
 from itertools import islice
 
-from ...domain.discovery.draft import Draft
-from ...domain.discovery.mentions import dependencies_in
-from ...domain.telemetry import LogRecord, Topology
+from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.mentions import dependencies_in
+from incident_commander.core.telemetry import LogRecord, Topology
+
 from .proxied_calls import add_proxied_calls
 
 MOST_MESSAGES = 2000

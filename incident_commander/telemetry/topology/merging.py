@@ -3,9 +3,10 @@
 from collections.abc import Iterable, Mapping, Sequence
 from functools import reduce
 
-from ...domain.base import ServiceName
-from ...domain.discovery.joining import joined
-from ...domain.telemetry import AccountNames, Inference, Machine, Service, Topology
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.joining import joined
+from incident_commander.core.telemetry import AccountNames, Inference, Machine, Service, Topology
+
 from .former_names import merged_former_names, with_inherited_facts
 from .shared_services import shared_services
 

@@ -4,13 +4,13 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import islice
 
-from ...domain.base import ServiceName
-from ...domain.discovery.draft import Draft
-from ...domain.discovery.hosts import WEB_PORTS, Address
-from ...domain.discovery.joining import Basis, Evidence, joined
-from ...domain.discovery.listeners import backend_named, listener_at, only_application_on
-from ...domain.discovery.proxy_logs import Forwarding, forwarding_in
-from ...domain.telemetry import LogRecord
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.hosts import WEB_PORTS, Address
+from incident_commander.core.discovery.joining import Basis, Evidence, joined
+from incident_commander.core.discovery.listeners import backend_named, listener_at, only_application_on
+from incident_commander.core.discovery.proxy_logs import Forwarding, forwarding_in
+from incident_commander.core.telemetry import LogRecord
 
 MAX_FORWARDINGS = 500
 """The maximum number of different destinations that are looked up, because each lookup may visit every service."""

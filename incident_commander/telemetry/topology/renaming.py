@@ -6,9 +6,9 @@ from typing import TypeVar
 
 import numpy as np
 
-from ...domain.base import ServiceName
-from ...domain.ports import DetailsPort, Environment, NamesPort
-from ...domain.telemetry import (
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import DetailsPort, Environment, NamesPort
+from incident_commander.core.telemetry import (
     Change,
     Details,
     LogRecord,
@@ -19,6 +19,7 @@ from ...domain.telemetry import (
     Window,
     with_gaps_of,
 )
+
 from ..unconfigured import NoTelemetry
 
 _OF_PROBE = "probe_"

@@ -3,9 +3,9 @@
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
-from ...domain.discovery.joining import Basis, Evidence
-from ...domain.discovery.programs import program, program_named
-from ...domain.telemetry import Service, Topology
+from incident_commander.core.discovery.joining import Basis, Evidence
+from incident_commander.core.discovery.programs import program, program_named
+from incident_commander.core.telemetry import Service, Topology
 
 
 def shared_services(parts: Sequence[Topology]) -> Iterator[Evidence]:

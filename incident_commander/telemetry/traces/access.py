@@ -6,7 +6,8 @@ from urllib.parse import urlsplit
 
 import httpx
 
-from ...domain.breaker import Breaker
+from incident_commander.core.utilities.breaker import Breaker
+
 from ..json_api import checked_user
 from ..source import SourceMisconfigured
 from .client import TracesClient

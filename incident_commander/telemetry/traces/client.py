@@ -2,7 +2,8 @@
 
 import httpx
 
-from ...domain.breaker import Breaker
+from incident_commander.core.utilities.breaker import Breaker
+
 from ..http_answers import is_late
 from ..json_api import A, ApiError, JsonApi, Parameters, Remedies, name_of, plain_text
 

@@ -3,7 +3,8 @@
 from collections.abc import Coroutine, Sequence
 from datetime import timedelta
 
-from ...domain.base import ServiceName
+from incident_commander.core.base import ServiceName
+
 from .client import TracesClient
 from .jaeger_api import JaegerApi
 from .sampling import FAILING, LOOKED_SECONDS, RECENT, SLOW, USUAL, Period, SampledSpans, slow_from, split

@@ -14,7 +14,8 @@ from datetime import timedelta
 
 from pydantic import BaseModel
 
-from ...domain.telemetry import from_epoch
+from incident_commander.core.telemetry import from_epoch
+
 from ..json_api import ApiError
 from .client import TracesClient
 from .jaeger_spans import JaegerTrace, read_jaeger

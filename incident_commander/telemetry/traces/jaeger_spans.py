@@ -7,8 +7,9 @@ from collections.abc import Mapping
 
 from pydantic import BaseModel, Field, JsonValue, ValidationError
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import from_epoch
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import from_epoch
+
 from .otlp import Several
 from .spans import ReportedSpan, known_attributes
 

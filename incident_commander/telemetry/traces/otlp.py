@@ -12,8 +12,9 @@ from typing import Annotated, TypeVar
 from pydantic import AliasChoices, BaseModel, BeforeValidator, ConfigDict, Field, JsonValue, ValidationError
 from pydantic.alias_generators import to_camel
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import from_epoch
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import from_epoch
+
 from .spans import ReportedSpan, known_attributes
 
 T = TypeVar("T")

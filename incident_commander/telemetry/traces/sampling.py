@@ -6,7 +6,8 @@ from collections.abc import Coroutine, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import TypeVar
 
-from ...domain.telemetry import Gap, Signal
+from incident_commander.core.telemetry import Gap, Signal
+
 from ..json_api import ApiError
 from .spans import ReportedSpan
 

@@ -5,11 +5,12 @@ import time
 from collections.abc import Callable
 from typing import Protocol
 
-from ...analysis.call_graph import span_edges
-from ...domain.breaker import Breaker
-from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Gap, Incomplete, Service, Signal, Span, Topology, Window
-from ...domain.texts.messages import some_of
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, Service, Signal, Span, Topology, Window
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.utilities.breaker import Breaker
+from incident_commander.diagnosis.call_graph import span_edges
+
 from ..http_source import HttpSource
 from ..json_api import REQUEST_SECONDS, ApiError
 from ..source import SourceState

@@ -8,9 +8,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from ...domain.base import ServiceName
-from ...domain.source_links import JaegerLink
-from ...domain.telemetry import Service, ServiceKind, Span
+from incident_commander.core.base import ServiceName
+from incident_commander.core.source_links import JaegerLink
+from incident_commander.core.telemetry import Service, ServiceKind, Span
 
 Call = tuple[ServiceName, ServiceName]
 """A (caller, callee) pair of service names."""

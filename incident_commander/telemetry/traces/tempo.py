@@ -9,7 +9,8 @@ from itertools import chain, zip_longest
 
 from pydantic import BaseModel, Field
 
-from ...domain.texts.wording import counted
+from incident_commander.core.texts.wording import counted
+
 from ..json_api import ApiError
 from .client import TracesClient
 from .otlp import OtlpTraces, Several, read_otlp

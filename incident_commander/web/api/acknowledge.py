@@ -7,32 +7,33 @@ from typing import Annotated
 from fastapi import APIRouter, Query, Request
 from fastapi.responses import HTMLResponse
 
-from ..access import Operator
-from ..access.accounts import Accounts
-from ..access.origins import Origins
-from ..access.rights import Rights
-from ..domain.base import IncidentId
-from ..domain.incident import Incident
-from ..domain.log_access import LogAccess, limit_logs_to
-from ..paging.decisions.histories import standing
-from ..paging.decisions.paging_plan import PagingPlan
-from ..paging.decisions.teams import Responder, Share, foreign_alerts, share_in
-from ..paging.decisions.upcoming import upcoming_page
-from ..paging.incident_text import page_of
-from ..paging.links import PATH, BadLink
-from ..paging.service import Notifications
-from ..response.approvers import may_approve
-from ..response.assignment import take
-from ..response.manual import NotPossible
-from ..response.people.permission import Permission
-from ..store import UnknownIncident
+from incident_commander.core.access import Operator
+from incident_commander.core.access.accounts import Accounts
+from incident_commander.core.access.origins import Origins
+from incident_commander.core.access.rights import Rights
+from incident_commander.core.base import IncidentId
+from incident_commander.core.incident import Incident
+from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
+from incident_commander.core.store import UnknownIncident
+from incident_commander.incidents.fixing.approvers import may_approve
+from incident_commander.incidents.people.assignment import take
+from incident_commander.incidents.people.manual import NotPossible
+from incident_commander.incidents.people.permission import Permission
+from incident_commander.oncall.decisions.histories import standing
+from incident_commander.oncall.decisions.paging_plan import PagingPlan
+from incident_commander.oncall.decisions.teams import Responder, Share, foreign_alerts, share_in
+from incident_commander.oncall.decisions.upcoming import upcoming_page
+from incident_commander.oncall.incident_text import page_of
+from incident_commander.oncall.links import PATH, BadLink
+from incident_commander.oncall.service import Notifications
+
 from ..views.card.approval import KILL_SWITCH_IS_ON, approval_refusal
 from ..views.card.choices import Choice, incident_link, offer_for
 from ..views.card.content import summary_of
 from ..views.card.html import approval_page, card_page, refusal_page
 from ..views.operator import ApprovalRow, approval_rows
 from .cards import card_response
-from .incidents import IncidentKey
+from .incidents.routes import IncidentKey
 from .services import ApiServices
 
 ROUTE = f"{PATH}/{{incident_id}}/{{token}}"

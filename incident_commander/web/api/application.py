@@ -3,31 +3,37 @@
 from fastapi import Depends, FastAPI
 from fastapi_offline import FastAPIOffline
 
-from ..access.identity import Identity
-from ..domain.settings import Settings
-from ..onboarding.routes_editor import RoutesEditor
-from ..paging.trial_mode.switch import TrialModeSwitch
-from ..response.people.permission import Permission
+from incident_commander.core.access.identity import Identity
+from incident_commander.core.settings import Settings
+from incident_commander.incidents.people.permission import Permission
+from incident_commander.oncall.routes.editor import RoutesEditor
+from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
+
 from ..views.reports.status.file import load_status_file
 from .acknowledge import acknowledge_router
-from .action_items import action_items_router
-from .alert_shortcut import AlertShortcut
-from .alerts import alerts_router
-from .approvals import approvals_router
-from .assignment import taking_router
+from .alerts.pagerduty import pagerduty_router
+from .alerts.routes import alerts_router
+from .alerts.shortcut import AlertShortcut
+from .alerts.sns import sns_router
+from .alerts.wrong_paths import NearMisses
 from .controls import controls_router
-from .declaring import declaring_router
 from .guards.accounts import accounts_router
 from .guards.devices import devices_router
 from .guards.gate import RequestGate, limit_to_reader
 from .guards.headers import SecurityHeaders
 from .guards.sessions import sessions_router
 from .health import health_router
-from .incidents import incidents_router
-from .learning import learning_router
-from .manual import manual_router
+from .incidents.action_items import action_items_router
+from .incidents.approvals import approvals_router
+from .incidents.assignment import taking_router
+from .incidents.declaring import declaring_router
+from .incidents.learning import learning_router
+from .incidents.manual import manual_router
+from .incidents.memory import memory_router
+from .incidents.people import people_router
+from .incidents.regrouping import regrouping_router
+from .incidents.routes import incidents_router
 from .mcp.route import mcp_router
-from .memory import memory_router
 from .notify import notify_router
 from .on_call.absences import absences_router
 from .on_call.cover_links import cover_links_router
@@ -35,13 +41,10 @@ from .on_call.editing import editing_router
 from .on_call.overrides import overrides_router
 from .on_call.schedules import schedules_router
 from .opsgenie import OpsgeniePaths, opsgenie_alerts_router, opsgenie_heartbeats_router
-from .pagerduty import pagerduty_router
 from .pagerduty_webhook import pagerduty_webhook_router
-from .people import people_router
 from .practice import practice_router
 from .probes import probes_router
 from .problems import map_errors
-from .regrouping import regrouping_router
 from .reports.executive import executive_router
 from .reports.postmortems import postmortems_router
 from .reports.status_page import status_page_router
@@ -49,11 +52,9 @@ from .results import results_router
 from .risks import risks_router
 from .services import ApiServices
 from .slack import slack_router
-from .sns import sns_router
 from .trial_mode import trial_mode_router
 from .twilio import twilio_router
 from .usage import usage_router
-from .wrong_paths import NearMisses
 
 _ABOUT = """Send alerts, read incidents, and control the response.
 

@@ -2,8 +2,9 @@
 
 from fastapi.responses import HTMLResponse
 
-from ..store import Database
-from ..store.trial_mode import active_trial_mode
+from incident_commander.core.store import Database
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+
 from ..views.card.html import card_policy, with_trial_mode
 
 

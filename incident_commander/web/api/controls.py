@@ -5,16 +5,17 @@ from typing import Annotated
 from fastapi import APIRouter, Request
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
-from ..access import reason_of
-from ..access.reason import LONGEST_REASON
-from ..domain.ballot import Quarantined, Voter
-from ..domain.base import IncidentId
-from ..domain.fault import VoterFault
-from ..domain.operator import KillSwitch, TrustChange, TrustRow
-from ..domain.plan import ActionName, TrustLevel
-from ..domain.traits import World
-from .body import body_of, read_as
-from .incidents import IncidentKey
+from incident_commander.core.access import reason_of
+from incident_commander.core.access.reason import LONGEST_REASON
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.ballot import Quarantined, Voter
+from incident_commander.core.fixes.operator import KillSwitch, TrustChange, TrustRow
+from incident_commander.core.fixes.plan import ActionName, TrustLevel
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.traits import World
+
+from .alerts.body import body_of, read_as
+from .incidents.routes import IncidentKey
 from .operators import GUARDED, Acting, incident_refusals
 from .problems import Problem
 from .services import ApiServices

@@ -7,11 +7,12 @@ from fastapi import APIRouter, Request, Response
 from pydantic import BaseModel, Field
 from sqlalchemy.exc import SQLAlchemyError
 
-from ..access.identity import Identity
-from ..domain.health import HealthRow
-from ..domain.release import RELEASE
-from ..store import DatabaseClosed, LedgerReport
-from ..store.upkeep.readiness import Readiness
+from incident_commander.core.access.identity import Identity
+from incident_commander.core.health import HealthRow
+from incident_commander.core.release import RELEASE
+from incident_commander.core.store import DatabaseClosed, LedgerReport
+from incident_commander.core.store.upkeep.readiness import Readiness
+
 from .problems import Problem
 from .services import ApiServices
 

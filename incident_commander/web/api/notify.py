@@ -3,9 +3,10 @@
 from fastapi import APIRouter, Request
 from pydantic import BaseModel, ConfigDict, Field
 
-from ..paging.pager_testing import Tested, UnknownRecipient
-from ..paging.service import Notifications
-from .body import body_of, read_as
+from incident_commander.oncall.pager_testing import Tested, UnknownRecipient
+from incident_commander.oncall.service import Notifications
+
+from .alerts.body import body_of, read_as
 from .operators import GUARDED, Acting
 from .problems import Problem, Refused
 

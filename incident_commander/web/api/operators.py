@@ -5,10 +5,11 @@ from typing import Annotated
 from fastapi import Depends, Header, Request, Security
 from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
 
-from ..access import Operator
-from ..access.identity import NAME_HEADER
-from ..paging.decisions.entitlement import Entitlement
-from ..paging.decisions.teams import Responder
+from incident_commander.core.access import Operator
+from incident_commander.core.access.identity import NAME_HEADER
+from incident_commander.oncall.decisions.entitlement import Entitlement
+from incident_commander.oncall.decisions.teams import Responder
+
 from .problems import Problem
 from .services import ApiServices
 

@@ -5,11 +5,12 @@ import logging
 from fastapi import APIRouter, Request
 from pydantic import BaseModel, ValidationError
 
-from ..domain.base import JsonObject
-from ..domain.texts.messages import first_mistake
-from ..paging.channels.pagerduty import AlertsUnreadable
-from ..response.people.pagerduty import EVENT_TYPES, WebhookEvent
-from .body import read_bytes
+from incident_commander.core.base import JsonObject
+from incident_commander.core.texts.messages import first_mistake
+from incident_commander.incidents.people.pagerduty import EVENT_TYPES, WebhookEvent
+from incident_commander.oncall.channels.pagerduty import AlertsUnreadable
+
+from .alerts.body import read_bytes
 from .problems import Problem, Refused
 from .services import ApiServices
 

@@ -6,14 +6,15 @@ from fastapi import APIRouter, Path, Request, Response
 from fastapi.responses import JSONResponse, PlainTextResponse
 from pydantic import BaseModel, ConfigDict, Field
 
-from ..domain.ballot import Voter
-from ..domain.base import RunId
-from ..domain.fault import VoterFault
-from ..domain.practice import ApproverKind
-from ..replay.run_report import RunReport
-from ..response.people.permission import Permission
-from .body import body_of, read_as
-from .incidents import ID_PATTERN
+from incident_commander.core.base import RunId
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.practice import ApproverKind
+from incident_commander.demo.replay.run_report import RunReport
+from incident_commander.incidents.people.permission import Permission
+
+from .alerts.body import body_of, read_as
+from .incidents.routes import ID_PATTERN
 from .operators import GUARDED, Acting
 from .problems import Problem, Refused
 from .services import ApiServices

@@ -14,11 +14,12 @@ from prometheus_client.core import GaugeMetricFamily
 from pydantic import BaseModel
 from sqlalchemy.exc import SQLAlchemyError
 
-from ..business.periods import Period
-from ..business.results import LedgerResults, Results
-from ..store import DatabaseClosed
-from ..store.upkeep.outage import brief
-from ..store.upkeep.readiness import ANSWER_SECONDS, Readiness
+from incident_commander.core.store import DatabaseClosed
+from incident_commander.core.store.upkeep.outage import brief
+from incident_commander.core.store.upkeep.readiness import ANSWER_SECONDS, Readiness
+from incident_commander.incidents.impact.periods import Period
+from incident_commander.incidents.impact.results import LedgerResults, Results
+
 from .practice import EXPOSITION
 from .problems import Problem
 from .results import WindowQuery, period, result_gauges

@@ -13,25 +13,33 @@ from sqlalchemy.exc import SQLAlchemyError
 from starlette.exceptions import HTTPException
 from starlette.routing import compile_path
 
-from ..access import TokenUnusable, TooManyAttempts, Unauthenticated
-from ..access.accounts import BadAccount
-from ..access.identity import client_of
-from ..access.passwords import BadPassword
-from ..access.rights import BadRole, Forbidden
-from ..access.senders import UnknownSender
-from ..actions.catalogue import OutOfBounds
-from ..actions.trust import BeyondTrust
-from ..domain.ports import UnknownPracticeRun
-from ..ingest import BadAlert, CannotRegroup, Overloaded, SnsUnavailable, TooManyAlerts, Unverified, shown
-from ..ingest.bad_alert import WrongContentType
-from ..paging.pager_testing import TooManyTests
-from ..response.approvals import CannotRunNow, NotAwaiting, NotPermitted
-from ..response.manual import NotPossible
-from ..response.memory import NotRemembered
-from ..response.people.permission import RUNS_SECONDS, TooManyRuns
-from ..response.quarantine import NotQuarantined
-from ..response.trust import NotAdvised
-from ..store import DatabaseClosed, DatabaseUnusable, LedgerBroken, UnknownIncident
+from incident_commander.alerts import (
+    BadAlert,
+    CannotRegroup,
+    Overloaded,
+    SnsUnavailable,
+    TooManyAlerts,
+    Unverified,
+    shown,
+)
+from incident_commander.alerts.parsing.bad_alert import WrongContentType
+from incident_commander.core.access import TokenUnusable, TooManyAttempts, Unauthenticated
+from incident_commander.core.access.accounts import BadAccount
+from incident_commander.core.access.identity import client_of
+from incident_commander.core.access.passwords import BadPassword
+from incident_commander.core.access.rights import BadRole, Forbidden
+from incident_commander.core.access.senders import UnknownSender
+from incident_commander.core.ports import UnknownPracticeRun
+from incident_commander.core.store import DatabaseClosed, DatabaseUnusable, LedgerBroken, UnknownIncident
+from incident_commander.fixes.catalogue import OutOfBounds
+from incident_commander.fixes.policy.trust import BeyondTrust
+from incident_commander.incidents.fixing.approvals import CannotRunNow, NotAwaiting, NotPermitted
+from incident_commander.incidents.fixing.trust import NotAdvised
+from incident_commander.incidents.learning.memory import NotRemembered
+from incident_commander.incidents.people.manual import NotPossible
+from incident_commander.incidents.people.permission import RUNS_SECONDS, TooManyRuns
+from incident_commander.incidents.voting.quarantine import NotQuarantined
+from incident_commander.oncall.pager_testing import TooManyTests
 
 RETRY_AFTER_SECONDS = 5
 """The retry delay that is sent with a 503 response.

@@ -7,8 +7,9 @@ from typing import Annotated
 from fastapi import APIRouter, Query
 from prometheus_client.core import GaugeMetricFamily
 
-from ..business.periods import ALL, EXAMPLES, BadPeriod, Period, period_of
-from ..business.results import Results
+from incident_commander.incidents.impact.periods import ALL, EXAMPLES, BadPeriod, Period, period_of
+from incident_commander.incidents.impact.results import Results
+
 from .problems import Problem, Refused
 from .services import ApiServices
 

@@ -7,16 +7,17 @@ from typing import Annotated
 from fastapi import APIRouter, Path, Query, Request
 from pydantic import BaseModel, Field, StrictBool
 
-from ..access import Operator
-from ..access.form_fields import Ahead
-from ..domain.base import Value, utc_now
-from ..domain.concealment import conceal_risk
-from ..domain.log_access import limit_logs_to
-from ..domain.risk import RiskScore, TrackedRisk
-from ..risks.service import ScanSource, UnknownRisk
-from ..store.manual_changes import NotPossible
+from incident_commander.core.access import Operator
+from incident_commander.core.access.form_fields import Ahead
+from incident_commander.core.base import Value, utc_now
+from incident_commander.core.diagnosis.risk import RiskScore, TrackedRisk
+from incident_commander.core.privacy.concealment import conceal_risk
+from incident_commander.core.privacy.log_access import limit_logs_to
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.incidents.risks.service import ScanSource, UnknownRisk
+
 from ..views.pages.risks import snooze_notice
-from .body import body_of, read_as
+from .alerts.body import body_of, read_as
 from .operators import GUARDED, Acting
 from .problems import Problem, Refused
 from .services import ApiServices

@@ -3,24 +3,25 @@
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from ..access import Authenticator
-from ..access.slack_signature import SlackSignatures
-from ..domain.base import Digest
-from ..ingest import Intake, SnsOverHttps, SnsTrust
-from ..ingest.sources import Endpoint
-from ..ingest.webhooks.sender_file import Sender
-from ..paging.channels import Slack
-from ..paging.on_call.overrides import Overrides
-from ..paging.routes.routing import Routing
-from ..paging.service import Notifications
-from ..response.manual import ManualControl
-from ..response.people.assistance import Assistance
-from ..response.people.pagerduty import PagerDutyWebhooks
-from ..response.people.permission import Permission
-from ..store import Database
+from incident_commander.alerts import Intake, SnsOverHttps, SnsTrust
+from incident_commander.alerts.sources import Endpoint
+from incident_commander.alerts.webhooks.sender_file import Sender
+from incident_commander.core.access import Authenticator
+from incident_commander.core.access.slack_signature import SlackSignatures
+from incident_commander.core.base import Digest
+from incident_commander.core.store import Database
+from incident_commander.incidents.people.assistance import Assistance
+from incident_commander.incidents.people.manual import ManualControl
+from incident_commander.incidents.people.pagerduty import PagerDutyWebhooks
+from incident_commander.incidents.people.permission import Permission
+from incident_commander.oncall.channels import Slack
+from incident_commander.oncall.duty.overrides import Overrides
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.service import Notifications
+
+from ..views.incident.slack_threads import SlackThreads
 from ..views.operations import Operations
-from ..views.slack_threads import SlackThreads
-from .lost_alerts import LostAlerts
+from .alerts.lost_alerts import LostAlerts
 
 
 @dataclass(frozen=True, slots=True)

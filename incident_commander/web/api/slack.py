@@ -9,20 +9,21 @@ from fastapi.responses import JSONResponse
 from pydantic import BaseModel, JsonValue, TypeAdapter, ValidationError
 from starlette.background import BackgroundTask
 
-from ..access import BadReason, reason_of
-from ..access.slack_signature import SIGNATURE_HEADER, TIMESTAMP_HEADER, NotFromSlack
-from ..actions.catalogue import OutOfBounds
-from ..paging.channels import SlackRefused
-from ..paging.decisions.entitlement import Entitlement, OtherTeam
-from ..paging.decisions.teams import Responder
-from ..response.approvals import NotAwaiting, NotPermitted
-from ..response.assignment import acknowledge
-from ..response.manual import NotPossible
-from ..response.slack.commands import SlashCommand, SlashCommands
-from ..response.slack.message import NotOurs, Press, announcement, escaped, press_of, told
-from ..response.slack.threads import SlackEvent, TooManyQuestions
-from ..store import UnknownIncident
-from .body import read_bytes
+from incident_commander.core.access import BadReason, reason_of
+from incident_commander.core.access.slack_signature import SIGNATURE_HEADER, TIMESTAMP_HEADER, NotFromSlack
+from incident_commander.core.store import UnknownIncident
+from incident_commander.fixes.catalogue import OutOfBounds
+from incident_commander.incidents.fixing.approvals import NotAwaiting, NotPermitted
+from incident_commander.incidents.people.assignment import acknowledge
+from incident_commander.incidents.people.manual import NotPossible
+from incident_commander.incidents.slack.commands import SlashCommand, SlashCommands
+from incident_commander.incidents.slack.message import NotOurs, Press, announcement, escaped, press_of, told
+from incident_commander.incidents.slack.threads import SlackEvent, TooManyQuestions
+from incident_commander.oncall.channels import SlackRefused
+from incident_commander.oncall.decisions.entitlement import Entitlement, OtherTeam
+from incident_commander.oncall.decisions.teams import Responder
+
+from .alerts.body import read_bytes
 from .problems import Problem, Refused
 from .services import ApiServices, SlackApp
 

@@ -6,12 +6,13 @@ from typing import Annotated, Self
 from fastapi import APIRouter, Request
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validator
 
-from ..access import reason_of
-from ..access.reason import LONGEST_REASON
-from ..domain.base import UtcDatetime
-from ..domain.trial_mode import MAX_DAYS, TrialMode
-from ..paging.trial_mode.switch import BadEnd, TrialModeSwitch
-from .body import body_of, read_as
+from incident_commander.core.access import reason_of
+from incident_commander.core.access.reason import LONGEST_REASON
+from incident_commander.core.base import UtcDatetime
+from incident_commander.core.oncall.trial_mode import MAX_DAYS, TrialMode
+from incident_commander.oncall.trial_mode.switch import BadEnd, TrialModeSwitch
+
+from .alerts.body import body_of, read_as
 from .operators import GUARDED, Acting
 from .problems import Problem, Refused
 

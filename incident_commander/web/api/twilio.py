@@ -5,13 +5,14 @@ from urllib.parse import parse_qsl
 
 from fastapi import APIRouter, Path, Request, Response
 
-from ..paging.channels.twilio import TwilioAccount, ask_for_key, say, text_back
-from ..paging.channels.twilio_errors import DeliveryReport
-from ..paging.replies.urls import KEYS_PATH, REPORTS_PATH, TEXTS_PATH
-from ..paging.service import Notifications
-from ..response.people.phone_answers import PhoneAnswers, Phones
-from ..store import Database
-from .body import read_bytes
+from incident_commander.core.store import Database
+from incident_commander.incidents.people.phone_answers import PhoneAnswers, Phones
+from incident_commander.oncall.channels.twilio import TwilioAccount, ask_for_key, say, text_back
+from incident_commander.oncall.channels.twilio_errors import DeliveryReport
+from incident_commander.oncall.replies.urls import KEYS_PATH, REPORTS_PATH, TEXTS_PATH
+from incident_commander.oncall.service import Notifications
+
+from .alerts.body import read_bytes
 from .problems import Problem, Refused, TooLarge
 
 SIGNATURE_HEADER = "X-Twilio-Signature"

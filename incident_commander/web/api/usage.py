@@ -2,9 +2,10 @@
 
 from fastapi import APIRouter
 
-from ..domain.base import IncidentId
+from incident_commander.core.base import IncidentId
+
 from ..views.usage import IncidentUsage, UsageReport
-from .incidents import IncidentKey
+from .incidents.routes import IncidentKey
 from .operators import NO_INCIDENT
 from .problems import Problem
 from .services import ApiServices

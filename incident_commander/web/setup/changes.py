@@ -5,14 +5,15 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ..domain.event import INSTALLATION
-from ..domain.settings import Settings
-from ..domain.texts.messages import some_of
-from ..paging.routes.routing import Routing
-from ..paging.service import Notifications
-from ..store import Database, Unit
-from ..store.manual_changes import append
-from ..telemetry.sources import Sources, with_prometheus
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.manual_changes import append
+from incident_commander.core.texts.messages import some_of
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.service import Notifications
+from incident_commander.telemetry.sources import Sources, with_prometheus
+
 from .checks import Discovery, discover
 from .corrections import Claim, saved_claims, statements_of
 from .entries import NotSaved, channel_entry, prometheus_entry

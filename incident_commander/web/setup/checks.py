@@ -9,22 +9,23 @@ from typing import TYPE_CHECKING
 
 from pydantic import SecretStr
 
-from ..actions.catalogue import load_catalogue
-from ..actions.policy import DenyAll
-from ..actions.policy_file import PolicyError, load_policy
-from ..domain.base import ServiceName
-from ..domain.health import SETUP_PATH, HealthRow
-from ..domain.settings import Settings
-from ..domain.telemetry import Gap
-from ..domain.texts.messages import as_sentence, some_of
-from ..domain.texts.wording import counted
-from ..telemetry.source import NOT_ASKED, SourceState
-from ..telemetry.sources import Sources
+from incident_commander.core.base import ServiceName
+from incident_commander.core.health import SETUP_PATH, HealthRow
+from incident_commander.core.settings import Settings
+from incident_commander.core.telemetry import Gap
+from incident_commander.core.texts.messages import as_sentence, some_of
+from incident_commander.core.texts.wording import counted
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.fixes.policy.policy_file import PolicyError, load_policy
+from incident_commander.telemetry.source import NOT_ASKED, SourceState
+from incident_commander.telemetry.sources import Sources
+
 from .coverage import HOW_TO_ADD_SERVICES, MAY_BE_INCOMPLETE, UNREADABLE, Coverage, read_coverage
 
 if TYPE_CHECKING:
-    from ..aws import Handlers
-    from ..reasoning.services_check import ServicesCheck
+    from incident_commander.core.aws.sdk import Handlers
+    from incident_commander.llm.services_check import ServicesCheck
 
 DISCOVERY_SECONDS = 30.0
 """The overall time limit for discovering services while somebody waits for the test of a connection."""
@@ -129,7 +130,7 @@ def resources_row(path: Path | None, secrets: Mapping[str, SecretStr]) -> Health
     """Check whether the resources file can be loaded, and report which actions are live rather than dry runs."""
     if path is None:
         return HealthRow(name="actions", state="off", detail="no actions on AWS resources; set IC_RESOURCES_FILE")
-    from ..actions.aws import ResourcesError, load_resources
+    from incident_commander.platforms.aws.actions import ResourcesError, load_resources
 
     try:
         resources = load_resources(path)
@@ -147,8 +148,14 @@ async def account_rows(path: Path | None) -> tuple[HealthRow, ...]:
     """Check the credentials of each AWS account in the resources file, and list the permissions that it needs."""
     if path is None:
         return ()
-    from ..actions.aws import Accounts, ResourcesError, WrongAccount, load_resources, permissions_in
-    from ..aws import Aws, AwsError, Limits
+    from incident_commander.core.aws.sdk import Aws, AwsError, Limits
+    from incident_commander.platforms.aws.actions import (
+        Accounts,
+        ResourcesError,
+        WrongAccount,
+        load_resources,
+        permissions_in,
+    )
 
     try:
         resources = load_resources(path)
@@ -177,9 +184,9 @@ async def cluster_action_rows(path: Path | None) -> tuple[HealthRow, ...]:
     """Check that each cluster's role permits the actions that are enabled for the cluster. The check is read-only."""
     if path is None:
         return ()
-    from ..actions.kubernetes.roles import denied_patches
-    from ..kube.clusters_file import ClustersError, load_clusters
-    from ..kube.errors import KubeError
+    from incident_commander.platforms.kubernetes.actions.roles import denied_patches
+    from incident_commander.platforms.kubernetes.client.clusters_file import ClustersError, load_clusters
+    from incident_commander.platforms.kubernetes.client.errors import KubeError
 
     try:
         clusters = load_clusters(path)
@@ -204,10 +211,10 @@ async def cluster_action_rows(path: Path | None) -> tuple[HealthRow, ...]:
 
 async def check_ai_services(settings: Settings, handlers: "Handlers | None" = None) -> "ServicesCheck":
     """Call each enabled AWS AI service once. Retries are disabled, so each latency reflects a single call."""
-    from ..aws import Aws, Limits
-    from ..reasoning.costs.prices import load_prices
-    from ..reasoning.models import load_models
-    from ..reasoning.services_check import checkup
+    from incident_commander.core.aws.sdk import Aws, Limits
+    from incident_commander.llm.costs.prices import load_prices
+    from incident_commander.llm.models import load_models
+    from incident_commander.llm.services_check import checkup
 
     limits = Limits(connect_seconds=3, read_seconds=30, reads=1, writes=1)
     aws = Aws(settings.ai_region or None, limits, handlers=handlers)

@@ -4,10 +4,11 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import NamedTuple, get_args
 
-from ..domain.discovery.hosts import Address
-from ..domain.telemetry import ServiceKind, Topology
-from ..telemetry.sources import Sources
-from ..telemetry.topology_file import StatedService, Statements, TopologyFile
+from incident_commander.core.discovery.hosts import Address
+from incident_commander.core.telemetry import ServiceKind, Topology
+from incident_commander.telemetry.sources import Sources
+from incident_commander.telemetry.topology_file import StatedService, Statements, TopologyFile
+
 from .coverage import MOST_ITEMS, MOST_SERVICES, Coverage
 
 KINDS = tuple(kind for kind in get_args(ServiceKind) if kind != "unknown")

@@ -10,15 +10,24 @@ from datetime import timedelta
 
 from pydantic import Field
 
-from ..analysis.call_graph import call_graph
-from ..analysis.meaning.lexicon import words_in
-from ..analysis.meaning.metric_kinds import meaning_of
-from ..analysis.vocabulary import word_set
-from ..domain.base import ServiceName, Value, utc_now
-from ..domain.hosts import HostState
-from ..domain.ports import Environment
-from ..domain.telemetry import Gap, Inference, Machine, MetricSeries, Observations, Service, ServiceKind, Topology
-from ..response.observe import LOOKBACK, observe
+from incident_commander.core.base import ServiceName, Value, utc_now
+from incident_commander.core.hosts import HostState
+from incident_commander.core.ports import Environment
+from incident_commander.core.telemetry import (
+    Gap,
+    Inference,
+    Machine,
+    MetricSeries,
+    Observations,
+    Service,
+    ServiceKind,
+    Topology,
+)
+from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.meaning.lexicon import words_in
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.vocabulary import word_set
+from incident_commander.incidents.collecting.observe import LOOKBACK, observe
 
 COSTS = {
     "latency": "high latency is visible only in the services that call it, which may be blamed instead",

@@ -11,10 +11,11 @@ from apprise import Apprise
 from apprise.plugins import url_to_dict
 from apprise.utils.parse import parse_urls
 
-from ..domain.telemetry import Topology
-from ..paging.channels.channel import silence_apprise
-from ..paging.channels.webhook_address import notification_url
-from ..telemetry.prometheus.sigv4 import Signing
+from incident_commander.core.telemetry import Topology
+from incident_commander.oncall.channels.channel import silence_apprise
+from incident_commander.oncall.channels.webhook_address import notification_url
+from incident_commander.telemetry.prometheus.sigv4 import Signing
+
 from .corrections import KINDS, Claim, claims_of
 from .coverage import Coverage
 from .saved import SavedChannel, SavedPrometheus

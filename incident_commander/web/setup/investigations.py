@@ -2,9 +2,9 @@
 
 from collections.abc import Sequence
 
-from ..domain.base import IncidentId
-from ..domain.event import NewEvent
-from ..store import Database
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import NewEvent
+from incident_commander.core.store import Database
 
 _INCIDENTS_PER_TRANSACTION = 200
 

@@ -5,15 +5,16 @@ import time
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
-from ..domain.health import HealthRow
-from ..domain.ports import Environment
-from ..domain.settings import Settings
-from ..paging.channels import BadChannel
-from ..paging.routes.routing import Routing
-from ..store import Database
-from ..telemetry.prometheus import PrometheusSource
-from ..telemetry.source import Source, SourceState
-from ..telemetry.sources import Sources, with_prometheus
+from incident_commander.core.health import HealthRow
+from incident_commander.core.ports import Environment
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+from incident_commander.oncall.channels import BadChannel
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.telemetry.prometheus import PrometheusSource
+from incident_commander.telemetry.source import Source, SourceState
+from incident_commander.telemetry.sources import Sources, with_prometheus
+
 from .changes import NEW_METRICS
 from .corrections import with_corrections
 from .investigations import request_investigations

@@ -5,17 +5,18 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ..domain.health import HealthRow
-from ..domain.message_text import MessageText
-from ..domain.settings import Settings
-from ..response.stage_context import load_record
-from ..store import Database
+from incident_commander.core.health import HealthRow
+from incident_commander.core.oncall.message_text import MessageText
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+from incident_commander.incidents.stage_context import load_record
+
 from .investigations import request_investigations
 from .saved import Saved, SavedModel, problem_row
 
 if TYPE_CHECKING:
-    from ..reasoning.ai_services import AiServices
-    from ..reasoning.model_catalogue import EndOfLifeCheck
+    from incident_commander.llm.ai_services import AiServices
+    from incident_commander.llm.model_catalogue import EndOfLifeCheck
 
 RETIRED_SECONDS = 300.0
 """How long the clients of a replaced model stay open. It sends nothing, but a call may still wait for its answer."""
@@ -29,8 +30,8 @@ class _Clients:
     @classmethod
     def of(cls, database: Database, settings: Settings) -> "_Clients":
         """Create the clients without calling a model. This blocks, because their libraries load slowly."""
-        from ..reasoning.ai_services import AiServices, AiSettings
-        from ..reasoning.model_catalogue import EndOfLifeCheck
+        from incident_commander.llm.ai_services import AiServices, AiSettings
+        from incident_commander.llm.model_catalogue import EndOfLifeCheck
 
         services = AiServices(database, AiSettings.of(settings))
         return cls(services, EndOfLifeCheck.of(settings) if settings.ai == "aws" else None)

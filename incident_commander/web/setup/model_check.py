@@ -10,22 +10,22 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Literal
 
-from ..domain.health import HealthRow
-from ..domain.model_investigation import ModelInvestigation, Step
-from ..domain.reasoning import Asked
-from ..domain.settings import Settings
-from ..domain.texts import wording as text
-from ..domain.texts.messages import as_sentence
-from ..reasoning.ai_services import AiServices, AiSettings
-from ..reasoning.endpoints.check import context_warning
-from ..reasoning.investigation.citations import printable
-from ..reasoning.investigation.overview import Overview, overview_of
-from ..reasoning.investigation.team_knowledge import TeamKnowledge
-from ..reasoning.investigation.telemetry_tools import telemetry_tools
-from ..reasoning.investigation.tools import Tool
-from ..store import Database
-from ..telemetry.case_folder import read_case
-from ..telemetry.case_folder.moment import at_one_moment
+from incident_commander.core.health import HealthRow
+from incident_commander.core.llm.investigation import ModelInvestigation, Step
+from incident_commander.core.llm.requests import Asked
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.messages import as_sentence
+from incident_commander.llm.ai_services import AiServices, AiSettings
+from incident_commander.llm.endpoints.check import context_warning
+from incident_commander.llm.investigation.briefing.overview import Overview, overview_of
+from incident_commander.llm.investigation.citations import printable
+from incident_commander.llm.investigation.team_knowledge import TeamKnowledge
+from incident_commander.llm.investigation.telemetry_tools import telemetry_tools
+from incident_commander.llm.investigation.tools import Tool
+from incident_commander.telemetry.case_folder import read_case
+from incident_commander.telemetry.case_folder.moment import at_one_moment
 
 RECORDING = Path(__file__).with_name("recorded_incident")
 MAX_TEST_TOKENS = 100_000

@@ -4,8 +4,9 @@ import re
 import secrets
 from dataclasses import dataclass, field, replace
 
-from ..domain.settings import REGION_PATTERN, BadSettings, Settings
-from ..reasoning.endpoints.endpoint import ANTHROPIC_URL, endpoint_of, missing_package, split_address
+from incident_commander.core.settings import REGION_PATTERN, BadSettings, Settings
+from incident_commander.llm.endpoints.endpoint import ANTHROPIC_URL, endpoint_of, missing_package, split_address
+
 from .entries import LONGEST_SECRET, LONGEST_URL, NotSaved
 from .model_terms import DEFAULT_ANTHROPIC_MODEL
 from .origins import origin_of

@@ -3,12 +3,13 @@
 from decimal import Decimal
 from functools import cache
 
-from ..domain.base import utc_now
-from ..domain.settings import Settings
-from ..domain.texts.wording import exact_usd
-from ..reasoning.costs.prices import load_prices
-from ..reasoning.endpoints.endpoint import ANTHROPIC_URL, endpoint_of
-from ..reasoning.models import load_models
+from incident_commander.core.base import utc_now
+from incident_commander.core.settings import Settings
+from incident_commander.core.texts.wording import exact_usd
+from incident_commander.llm.costs.prices import load_prices
+from incident_commander.llm.endpoints.endpoint import ANTHROPIC_URL, endpoint_of
+from incident_commander.llm.models import load_models
+
 from .saved import Provider
 
 PROVIDERS: dict[Provider, str] = {

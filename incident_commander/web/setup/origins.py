@@ -6,7 +6,7 @@ import shutil
 import sys
 from pathlib import Path
 
-from ..domain.settings import variable_of
+from incident_commander.core.settings import variable_of
 
 
 def origin_of(setting: str) -> str:

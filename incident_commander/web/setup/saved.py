@@ -7,15 +7,15 @@ from urllib.parse import urlencode, urlsplit
 
 from pydantic import SecretStr, TypeAdapter
 
-from ..domain.health import SETUP_PATH, HealthRow
-from ..domain.settings import Settings
-from ..paging.channels import Channel
-from ..paging.routes.routing_file import RoutingError, RoutingFile
-from ..paging.routes.stored import UNREADABLE, read_routes
-from ..store import Database, Unit
-from ..store.encrypted import EncryptedValues, Unreadable
-from ..telemetry.prometheus import PrometheusAt, PrometheusSource
-from ..telemetry.topology_file import Statements
+from incident_commander.core.health import SETUP_PATH, HealthRow
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.encrypted import EncryptedValues, Unreadable
+from incident_commander.oncall.channels import Channel
+from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile
+from incident_commander.oncall.routes.stored import UNREADABLE, read_routes
+from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
+from incident_commander.telemetry.topology_file import Statements
 
 Part = Literal["metrics", "notifications", "services", "routes", "ai"]
 Provider = Literal["aws", "anthropic", "openai"]

@@ -6,20 +6,21 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from ..actions.catalogue import Catalogue
-from ..domain.base import IncidentId, ServiceName
-from ..domain.health import HealthRow
-from ..domain.plan import ActionName
-from ..domain.settings import Settings
-from ..domain.texts.messages import as_sentence
-from ..ingest import Intake
-from ..paging.pager_testing import Tested
-from ..paging.service import Notifications
-from ..response.manual import ManualControl
-from ..telemetry.prometheus import PrometheusSource
-from ..telemetry.source import SourceState
-from ..telemetry.sources import Sources
-from ..telemetry.ttl_cache import TtlCache
+from incident_commander.alerts import Intake
+from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.health import HealthRow
+from incident_commander.core.settings import Settings
+from incident_commander.core.texts.messages import as_sentence
+from incident_commander.fixes.catalogue import Catalogue
+from incident_commander.incidents.people.manual import ManualControl
+from incident_commander.oncall.pager_testing import Tested
+from incident_commander.oncall.service import Notifications
+from incident_commander.telemetry.prometheus import PrometheusSource
+from incident_commander.telemetry.source import SourceState
+from incident_commander.telemetry.sources import Sources
+from incident_commander.telemetry.ttl_cache import TtlCache
+
 from .changes import Changes
 from .checks import (
     Discovery,

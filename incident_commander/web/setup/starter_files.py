@@ -5,10 +5,11 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import get_args
 
-from ..domain.base import ServiceName
-from ..domain.plan import ActionName
-from ..domain.telemetry import Service, Topology
-from ..domain.texts.wording import one_line
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.telemetry import Service, Topology
+from incident_commander.core.texts.wording import one_line
+
 from .corrections import Claim, claims_of
 
 _ROUTES = """\

@@ -4,15 +4,15 @@ import secrets
 from collections import defaultdict
 from datetime import datetime, timedelta
 
-from ..actions.catalogue import Catalogue
-from ..domain.base import IncidentId, JsonObject, ServiceName
-from ..domain.incident import TEST_SOURCE, Incident
-from ..domain.plan import ActionName, Plan
-from ..domain.policy import Circumstances
-from ..domain.ports import Environment, SourceUnavailable
-from ..ingest import Intake, parse_alertmanager
-from ..response.manual import ManualControl
-from ..store import Database
+from incident_commander.alerts import Intake, parse_alertmanager
+from incident_commander.core.base import IncidentId, JsonObject, ServiceName
+from incident_commander.core.fixes.plan import ActionName, Plan
+from incident_commander.core.fixes.policy import Circumstances
+from incident_commander.core.incident import TEST_SOURCE, Incident
+from incident_commander.core.ports import Environment, SourceUnavailable
+from incident_commander.core.store import Database
+from incident_commander.fixes.catalogue import Catalogue
+from incident_commander.incidents.people.manual import ManualControl
 
 _EXPIRES_AFTER = timedelta(minutes=1)
 """A test alert expires after this time, in case the process dies before it has closed the incident."""

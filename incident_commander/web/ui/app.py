@@ -7,9 +7,10 @@ from reflex.event import EventCallback
 from starlette.applications import Starlette
 from starlette.types import ASGIApp
 
-from ..access.overview import ACCOUNT_PATH
-from ..domain.health import SETUP_PATH
-from ..domain.settings import Settings
+from incident_commander.core.access.overview import ACCOUNT_PATH
+from incident_commander.core.health import SETUP_PATH
+from incident_commander.core.settings import Settings
+
 from ..views.pages.address import INCIDENTS, PATHS
 from .account.channels_state import ChannelsState
 from .account.checklist import ChecklistState
@@ -27,10 +28,10 @@ from .landing.state import LandingState
 from .on_call import state as on_call_state
 from .on_call.page import on_call
 from .operator import OperatorState
-from .ops.approvers_state import ApproversState
-from .ops.ask_state import AskState
-from .ops.file_diffs import DiffsState
-from .ops.incident_page import one_incident
+from .ops.incident.approvers_state import ApproversState
+from .ops.incident.ask_state import AskState
+from .ops.incident.file_diffs import DiffsState
+from .ops.incident.page import one_incident
 from .ops.page import automation, ops, practice
 from .ops.state import LIVE_STATE, OpsState
 from .ops.system import system

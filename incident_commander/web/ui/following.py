@@ -2,8 +2,8 @@
 
 import time
 
+from ..views.incident.rounds import RoundView
 from ..views.progress import Progress, Step
-from ..views.rounds import RoundView
 from .reflex_internals import is_connected
 
 AWAY_SECONDS = 5.0

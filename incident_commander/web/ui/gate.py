@@ -11,14 +11,15 @@ import reflex as rx
 from reflex.event import Event
 from sqlalchemy.exc import SQLAlchemyError
 
-from ..access import Unauthenticated
-from ..access.identity import client_of
-from ..access.rights import Forbidden
-from ..access.rules import rules
-from ..domain.log_access import set_log_access
-from ..domain.texts.reader_zone import set_reader_zone
-from ..response.people.permission import Fields, TooManyRuns
-from ..store import DatabaseClosed
+from incident_commander.core.access import Unauthenticated
+from incident_commander.core.access.identity import client_of
+from incident_commander.core.access.rights import Forbidden
+from incident_commander.core.access.rules import rules
+from incident_commander.core.privacy.log_access import set_log_access
+from incident_commander.core.store import DatabaseClosed
+from incident_commander.core.texts.reader_zone import set_reader_zone
+from incident_commander.incidents.people.permission import Fields, TooManyRuns
+
 from . import reflex_internals as internals
 from .operator import CALLER, REFUSED, SIGN_IN, OperatorState, sentence, zone_of
 from .services import NotRunning, access

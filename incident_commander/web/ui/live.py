@@ -18,14 +18,15 @@ from typing import Protocol, cast
 from pydantic import JsonValue
 from pydantic_core import to_json
 
-from ..domain.base import IncidentId, JsonObject, utc_now
-from ..domain.event import INSTALLATION
-from ..domain.log_access import LogAccess, limit_logs_to
-from ..domain.texts.reader_zone import reading_in
+from incident_commander.core.base import IncidentId, JsonObject, utc_now
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
+from incident_commander.core.texts.reader_zone import reading_in
+
 from ..views.local_times import with_local_times
 from ..views.ops import OpsView
 from ..views.pages.address import Address
-from ..views.pages.reading import Pages
+from ..views.pages.loading import Pages
 
 log = logging.getLogger(__name__)
 

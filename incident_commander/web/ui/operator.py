@@ -13,21 +13,22 @@ import reflex as rx
 from pydantic import ValidationError
 from sqlalchemy.exc import SQLAlchemyError
 
-from ..access import Operator, TooManyAttempts, Unauthenticated
-from ..access.overview import ACCOUNT_PATH
-from ..access.rights import RIGHTS, Forbidden
-from ..domain.base import utc_now
-from ..domain.health import SETUP_PATH
-from ..domain.release import RELEASE
-from ..domain.texts.reader_zone import reader_zone, reading_in, zone_named
-from ..ingest import CannotRegroup
-from ..paging.decisions.entitlement import OtherTeam
-from ..response.approvals import NotAwaiting
-from ..response.manual import NotPossible
-from ..response.memory import NotRemembered
-from ..response.quarantine import NotQuarantined
-from ..response.trust import NotAdvised
-from ..store import DatabaseClosed, UnknownIncident
+from incident_commander.alerts import CannotRegroup
+from incident_commander.core.access import Operator, TooManyAttempts, Unauthenticated
+from incident_commander.core.access.overview import ACCOUNT_PATH
+from incident_commander.core.access.rights import RIGHTS, Forbidden
+from incident_commander.core.base import utc_now
+from incident_commander.core.health import SETUP_PATH
+from incident_commander.core.release import RELEASE
+from incident_commander.core.store import DatabaseClosed, UnknownIncident
+from incident_commander.core.texts.reader_zone import reader_zone, reading_in, zone_named
+from incident_commander.incidents.fixing.approvals import NotAwaiting
+from incident_commander.incidents.fixing.trust import NotAdvised
+from incident_commander.incidents.learning.memory import NotRemembered
+from incident_commander.incidents.people.manual import NotPossible
+from incident_commander.incidents.voting.quarantine import NotQuarantined
+from incident_commander.oncall.decisions.entitlement import OtherTeam
+
 from ..views.local_times import local_text, with_local_times
 from ..views.operations import Operations
 from ..views.pages.address import Address

@@ -2,7 +2,8 @@
 
 from dataclasses import dataclass, field
 
-from ..replay.counterfactuals import Counterfactuals
+from incident_commander.demo.replay.counterfactuals import Counterfactuals
+
 from ..views.recording.demo_runs import DemoRuns
 from ..views.recording.folder import RecordingsFolder
 

@@ -1,6 +1,6 @@
 """Contains every use of Reflex's private API, so that only this file needs checking when Reflex is upgraded.
 
-tests/ui/test_reflex_internals.py fails if another file imports a private module or uses a private attribute of Reflex.
+A test fails if another file imports a private module or uses a private attribute of Reflex.
 Because rxconfig.py imports this file, any Reflex module that reads the configuration is imported inside a function.
 docs/development/architecture.md explains why the pages need the private API.
 """

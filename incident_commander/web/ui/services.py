@@ -6,7 +6,8 @@ stay available if the incident response or the database fails.
 
 from dataclasses import dataclass, replace
 
-from ..response.people.permission import Permission
+from incident_commander.incidents.people.permission import Permission
+
 from ..views.operations import Operations
 from .live import Broadcaster
 from .recordings import Recordings

@@ -11,9 +11,10 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager
 from functools import partial
 
-from ..response.people.permission import Permission
+from incident_commander.incidents.people.permission import Permission
+
 from ..views.operations import Operations
-from ..views.pages.reading import Pages
+from ..views.pages.loading import Pages
 from ..views.reports.status.file import StatusFile
 from .live import Sockets, broadcasting
 from .recordings import Recordings

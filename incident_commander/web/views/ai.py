@@ -5,12 +5,13 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import Literal
 
-from ..business.usage import CallFigures, Savings, WorldUsage
-from ..domain.base import Value
-from ..domain.texts import wording as text
-from ..domain.traits import World
-from ..domain.usage import ENDPOINT_SERVICES, AiService
-from ..reasoning.services import ServiceState
+from incident_commander.core.base import Value
+from incident_commander.core.llm.usage import ENDPOINT_SERVICES, AiService
+from incident_commander.core.texts import wording as text
+from incident_commander.core.traits import World
+from incident_commander.incidents.impact.usage import CallFigures, Savings, WorldUsage
+from incident_commander.llm.services import ServiceState
+
 from .memory import WORLD_WORDS
 from .usage import BudgetState, IncidentUsage, TokenBudget, UsageReport
 from .usage_text import calls_text, spent_text, tokens_text

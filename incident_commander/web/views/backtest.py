@@ -4,16 +4,17 @@ import asyncio
 from functools import lru_cache
 from urllib.parse import quote
 
-from ..backtest.confirming import confirmations, evidence_of
-from ..backtest.folder import Backtests, Folder, UnknownBacktest
-from ..backtest.report import Report, Row
-from ..backtest.service import report_in
-from ..backtest.sheet import sheet_of
-from ..backtest.wording import Headline, RowText, headlines, period, row_text, unmatched_text
-from ..domain.base import Value
-from ..domain.texts import wording as text
-from ..domain.traits import World
-from ..store import Database
+from incident_commander.core.base import Value
+from incident_commander.core.store import Database
+from incident_commander.core.texts import wording as text
+from incident_commander.core.traits import World
+from incident_commander.incidents.backtest.confirming import confirmations, evidence_of
+from incident_commander.incidents.backtest.folder import Backtests, Folder, UnknownBacktest
+from incident_commander.incidents.backtest.report import Report, Row
+from incident_commander.incidents.backtest.service import report_in
+from incident_commander.incidents.backtest.sheet import sheet_of
+from incident_commander.incidents.backtest.wording import Headline, RowText, headlines, period, row_text, unmatched_text
+
 from .local_times import Verbatim
 from .pages.address import BACKTEST, incident_href
 

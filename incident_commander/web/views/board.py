@@ -3,11 +3,11 @@
 import math
 from collections.abc import Sequence
 
-from ..domain.ballot import VOTERS, AgentName
-from ..domain.base import Value
-from ..domain.event import AgentRun
-from ..domain.provenance import Figure
-from ..domain.texts import wording as text
+from incident_commander.core.base import Value
+from incident_commander.core.event import AgentRun
+from incident_commander.core.fixes.ballot import VOTERS, AgentName
+from incident_commander.core.provenance import Figure
+from incident_commander.core.texts import wording as text
 
 NOTHING = "-"
 """The placeholder for a value that is not available yet."""

@@ -7,9 +7,9 @@ from typing import Literal
 
 import numpy as np
 
-from ..domain.base import Value
-from ..domain.telemetry import FloatArray
-from ..domain.texts import wording as text
+from incident_commander.core.base import Value
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.core.texts import wording as text
 
 Tone = Literal["ours", "human", "nobody", "plain", "limit", "usual"]
 """The style of a curve. The stylesheet defines the colour and dash pattern of each style."""

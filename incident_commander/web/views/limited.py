@@ -7,11 +7,10 @@ signed in, it hides all text of a model that could read the diffs of files on ho
 from collections.abc import Sequence
 from typing import TypeVar
 
-from ..analysis.call_graph import mentioned
-from ..domain.base import Value
-from ..domain.event import Event
-from ..domain.findings import Defect, Diagnosis, Hypothesis
-from ..domain.model_investigation import (
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Hypothesis
+from incident_commander.core.event import Event
+from incident_commander.core.llm.investigation import (
     MODEL_EVENTS,
     TOOL_UNAVAILABLE,
     Citation,
@@ -20,10 +19,11 @@ from ..domain.model_investigation import (
     ServiceJudgement,
     Step,
 )
-from ..domain.model_opinion import opinion_of
-from ..domain.model_text import STEP_TITLES
-from ..domain.record import IncidentRecord
-from ..domain.texts.model_texts import for_message, without_untrusted_name
+from incident_commander.core.llm.model_text import STEP_TITLES
+from incident_commander.core.llm.opinion import opinion_of
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts.model_texts import for_message, without_untrusted_name
+from incident_commander.diagnosis.call_graph import mentioned
 
 Within = Sequence[str] | None
 """The services that a reader may see, in lower case; None for all."""

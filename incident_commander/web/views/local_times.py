@@ -12,7 +12,7 @@ from typing import Annotated, NamedTuple, TypeVar, cast
 
 from pydantic import BaseModel
 
-from ..domain.texts.reader_zone import local, reader_zone, zone_name
+from incident_commander.core.texts.reader_zone import local, reader_zone, zone_name
 
 T = TypeVar("T")
 _Conversion = Callable[[str, datetime], str]

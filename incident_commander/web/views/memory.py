@@ -6,15 +6,15 @@ calibration.
 
 from collections.abc import Sequence
 
-from ..agents.event_text.words import cause_title
-from ..analysis.learning.track_record import Calibration, Pattern, Reliability
-from ..domain.base import Value
-from ..domain.memory import Cause, Memory, Proof, Remembered, Tried
-from ..domain.plan import Action
-from ..domain.texts import wording as text
-from ..domain.texts.messages import some_of
-from ..domain.traits import World
-from ..response.memory import Learned
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.memory import Cause, Memory, Proof, Remembered, Tried
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.traits import World
+from incident_commander.diagnosis.learning.track_record import Calibration, Pattern, Reliability
+from incident_commander.incidents.event_text.words import cause_title
+from incident_commander.incidents.learning.memory import Learned
 
 SHOWN_PATTERNS, SHOWN_WINDOWS, SHOWN_INCIDENTS = 8, 6, 8
 """The row limits, which apply separately to real and practice incidents. `GET /api/memory` returns all rows."""

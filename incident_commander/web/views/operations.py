@@ -6,50 +6,51 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cached_property
 
-from ..backtest.service import Backtesting
-from ..business.results import LedgerResults
-from ..consensus.certificate import InvalidCertificate, verify_certificate
-from ..domain.ballot import QuorumRule, Voter
-from ..domain.base import RunId
-from ..domain.fault import VoterFault
-from ..domain.health import HealthRow
-from ..domain.incident import Incident
-from ..domain.ports import Environments
-from ..domain.practice import ApproverKind, Pacing, PracticeRun
-from ..domain.record import IncidentRecord
-from ..ingest import Intake
-from ..onboarding.service import Setup
-from ..paging.on_call.absences.service import Absences
-from ..paging.on_call.overrides import Overrides
-from ..paging.personal.service import PersonalChannels
-from ..paging.service import Notifications
-from ..paging.trial_mode.switch import TrialModeSwitch
-from ..practice.demo import Demos
-from ..practice.scoring import compare_run
-from ..reasoning.services import ServiceState
-from ..replay.run_report import LedgerState, RunReport, judge_run
-from ..replay.stored_votes import StoredVotes
-from ..response.approvals import Approvals
-from ..response.faults import Faults
-from ..response.fix_ahead import FixAhead
-from ..response.learning.service import Learning
-from ..response.ledger_verifier import LedgerVerifier
-from ..response.lifecycle import Lifecycle
-from ..response.manual import ManualControl
-from ..response.memory import LocalMemory
-from ..response.people.action_items import ActionItems
-from ..response.people.assignees import Assignees
-from ..response.people.orders import Orders
-from ..response.quarantine import Quarantine
-from ..response.stage_context import load_record
-from ..response.summaries.live_queries import LiveQueries
-from ..response.trust import Trust
-from ..risks.service import RiskService
-from ..sandbox import PracticeCompany
-from ..store import Database
-from .conversations import Conversations
-from .live_vote import LiveVote, live_vote
-from .rounds import quarantine_text
+from incident_commander.alerts import Intake
+from incident_commander.core.base import RunId
+from incident_commander.core.fixes.ballot import QuorumRule, Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.health import HealthRow
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import Environments
+from incident_commander.core.practice import ApproverKind, Pacing, PracticeRun
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.demo.replay.run_report import LedgerState, RunReport, judge_run
+from incident_commander.demo.replay.stored_votes import StoredVotes
+from incident_commander.demo.runs.demo import Demos
+from incident_commander.demo.runs.scoring import compare_run
+from incident_commander.demo.simulator import PracticeCompany
+from incident_commander.fixes.consensus.certificate import InvalidCertificate, verify_certificate
+from incident_commander.incidents.backtest.service import Backtesting
+from incident_commander.incidents.fixing.approvals import Approvals
+from incident_commander.incidents.fixing.trust import Trust
+from incident_commander.incidents.impact.results import LedgerResults
+from incident_commander.incidents.learning.memory import LocalMemory
+from incident_commander.incidents.learning.service import Learning
+from incident_commander.incidents.ledger_verifier import LedgerVerifier
+from incident_commander.incidents.lifecycle import Lifecycle
+from incident_commander.incidents.people.action_items import ActionItems
+from incident_commander.incidents.people.assignees import Assignees
+from incident_commander.incidents.people.manual import ManualControl
+from incident_commander.incidents.people.orders import Orders
+from incident_commander.incidents.risks.fix_ahead import FixAhead
+from incident_commander.incidents.risks.service import RiskService
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.incidents.summaries.live_queries import LiveQueries
+from incident_commander.incidents.voting.faults import Faults
+from incident_commander.incidents.voting.quarantine import Quarantine
+from incident_commander.llm.services import ServiceState
+from incident_commander.oncall.duty.absences.service import Absences
+from incident_commander.oncall.duty.overrides import Overrides
+from incident_commander.oncall.personal.service import PersonalChannels
+from incident_commander.oncall.service import Notifications
+from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
+
+from ..setup.service import Setup
+from .incident.conversations import Conversations
+from .incident.live_vote import LiveVote, live_vote
+from .incident.rounds import quarantine_text
 from .usage import UsageReports
 
 FIRST_ALERT_SECONDS = 60.0

@@ -3,17 +3,18 @@
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Literal
 
-from ..actions.trust import DEFAULT_LEVEL
-from ..domain.ballot import Quarantined, Voter
-from ..domain.base import Value
-from ..domain.fault import VoterFault
-from ..domain.operator import KillSwitch, TrustChange, TrustRow
-from ..domain.plan import TRUST_LEVELS, TrustLevel
-from ..domain.texts import wording as text
-from ..domain.texts.proposal_texts import source_text
-from ..domain.texts.reader_zone import local_date_time
-from ..response.pending_approval import ArgumentField, PendingApproval
-from .decision import side_effect
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.ballot import Quarantined, Voter
+from incident_commander.core.fixes.operator import KillSwitch, TrustChange, TrustRow
+from incident_commander.core.fixes.plan import TRUST_LEVELS, TrustLevel
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.proposal_texts import source_text
+from incident_commander.core.texts.reader_zone import local_date_time
+from incident_commander.fixes.policy.trust import DEFAULT_LEVEL
+from incident_commander.incidents.fixing.pending_approval import ArgumentField, PendingApproval
+
+from .incident.decision import side_effect
 from .local_times import VERBATIM, Verbatim
 
 SHOWN_CHANGES = 6

@@ -6,11 +6,11 @@ render everything as text, never as markup.
 
 from typing import Annotated
 
-from ..domain.base import Value
-from ..domain.health import HealthRow
-from ..response.people.action_items import ActionItem
+from incident_commander.core.base import Value
+from incident_commander.core.health import HealthRow
+from incident_commander.incidents.people.action_items import ActionItem
+
 from .ai import AiView
-from .alerts import AlertRow, AlertsView, RuleRow
 from .backtest import BacktestView, ReportView
 from .board import AgentRow
 from .charts import ChartView
@@ -20,21 +20,23 @@ from .dashboard.key_figures import KeyFigure
 from .dashboard.situation import OutageView, StatusBand
 from .dashboard.tiles import Tile
 from .dashboard.vote import VoteView
-from .decision import (
+from .incident.alerts import AlertRow, AlertsView, RuleRow
+from .incident.decision import (
     ActionView,
     CheckRow,
     PlanRow,
     QuorumView,
     UpdateRow,
 )
-from .findings import ChangedRow, DefectRow, GapRow, HypothesisRow, PredictionRow
-from .incident import StageRow
-from .insights import InsightsView
+from .incident.findings import ChangedRow, DefectRow, GapRow, HypothesisRow, PredictionRow
+from .incident.insights import InsightsView
+from .incident.learning import LabelView, LearningView
+from .incident.stages import StageRow
+from .incident.timeline import TimelineRow
 from .investigate.citations import OpenedCitation
 from .investigate.clues import ClueRow
 from .investigate.source_query import SourceQueryView
 from .investigate.tab import InvestigateView, Precedence
-from .learning import LabelView, LearningView
 from .local_times import VERBATIM, Verbatim
 from .memory import MemoryView
 from .model.record import ModelRecordRow
@@ -50,16 +52,15 @@ from .operator import (
 )
 from .pages.attention import News
 from .pages.demo import DemoView
-from .pages.inaction import Obstacle
+from .pages.incident.inaction import Obstacle
+from .pages.incident.now import AnswersView
+from .pages.incident.responders import RespondersView
 from .pages.incident_list import GroupRow, IncidentRow, ListView, SectionRow
-from .pages.now import AnswersView
-from .pages.responders import RespondersView
 from .pages.risks import RiskList, RiskRow
 from .pages.topology import TopologyView
 from .real_actions import RealActions
 from .reports.figure import Figure
 from .results import BudgetRow, ExecutiveView, PeriodView, TrendRow
-from .timeline import TimelineRow
 from .trend_plots import BarPlot
 from .trial_mode import TrialModeView, WithheldRow
 

@@ -5,12 +5,13 @@ from typing import Literal
 
 from pydantic import Field
 
-from ..agents.event_text import event_text
-from ..domain.base import Value
-from ..domain.event import Event, EventKind
-from ..domain.incident import STAGES, Stage
-from ..domain.plan import Plan
-from .rounds import RoundView
+from incident_commander.core.base import Value
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.incident import STAGES, Stage
+from incident_commander.incidents.event_text import event_text
+
+from .incident.rounds import RoundView
 
 Step = Literal["queue", "start", "company", Stage, "record"]
 """The steps of a run.

@@ -1,9 +1,10 @@
 """Reports whether the agents are allowed to act on real systems, ignoring the kill switch."""
 
-from ..actions.irreversible import PersonForIrreversible
-from ..actions.policy import FilePolicy
-from ..domain.base import Value
-from ..domain.ports import Policy
+from incident_commander.core.base import Value
+from incident_commander.core.ports import Policy
+from incident_commander.fixes.policy.irreversible import PersonForIrreversible
+from incident_commander.fixes.policy.policy import FilePolicy
+
 from .operations import Operations
 
 

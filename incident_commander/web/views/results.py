@@ -5,11 +5,12 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Annotated, Literal
 
-from ..business.periods import NAMED_KINDS
-from ..business.results import ErrorBudget, Trend
-from ..domain.base import Value
-from ..domain.provenance import Figure
-from ..domain.texts import wording as text
+from incident_commander.core.base import Value
+from incident_commander.core.provenance import Figure
+from incident_commander.core.texts import wording as text
+from incident_commander.incidents.impact.periods import NAMED_KINDS
+from incident_commander.incidents.impact.results import ErrorBudget, Trend
+
 from .board import FigureRow, figure_row
 from .local_times import VERBATIM, Verbatim
 from .trend_plots import BarPlot

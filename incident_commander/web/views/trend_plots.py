@@ -8,10 +8,11 @@ import re
 from collections.abc import Sequence
 from datetime import UTC
 
-from ..business.trends import Step
-from ..domain.base import Value
-from ..domain.texts import wording as text
-from ..domain.texts.reader_zone import local, reader_zone
+from incident_commander.core.base import Value
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local, reader_zone
+from incident_commander.incidents.impact.trends import Step
+
 from .charts import Tick, value_ticks
 
 TREND_HEADING = "## Trend"

@@ -1,10 +1,11 @@
 """What the pages show of trial mode: its banner, and who would have been paged for an incident."""
 
-from ..domain.base import Value
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from ..domain.texts.reader_zone import local_time
-from ..domain.trial_mode import TrialMode, WithheldPage, moment_text
+from incident_commander.core.base import Value
+from incident_commander.core.oncall.trial_mode import TrialMode, WithheldPage, moment_text
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local_time
+
 from .local_times import Verbatim
 from .on_call.overview import service_of
 

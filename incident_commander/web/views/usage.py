@@ -7,14 +7,14 @@ from decimal import Decimal
 
 from pydantic import Field
 
-from ..business.usage import Call, UsageFigures, usage_figures
-from ..domain.base import IncidentId, Value
-from ..domain.usage import UNPRICED, AiService, Cost, Usage, Usd
-from ..reasoning.costs.budget import Limits, midnight
-from ..reasoning.costs.prices import Prices
-from ..reasoning.costs.usage_ledger import UsageLedger
-from ..reasoning.models import Models
-from ..store import CountedCall, Database
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.llm.usage import UNPRICED, AiService, Cost, Usage, Usd
+from incident_commander.core.store import CountedCall, Database
+from incident_commander.incidents.impact.usage import Call, UsageFigures, usage_figures
+from incident_commander.llm.costs.budget import Limits, midnight
+from incident_commander.llm.costs.prices import Prices
+from incident_commander.llm.costs.usage_ledger import UsageLedger
+from incident_commander.llm.models import Models
 
 MOST = 2_000
 """The number of recent calls that the figures are computed from. Spending is summed over all calls."""

@@ -3,9 +3,9 @@
 from collections.abc import Iterable
 from decimal import Decimal
 
-from ..business.usage import CallFigures, Spent, spent_of
-from ..domain.texts import wording as text
-from ..domain.usage import Usage
+from incident_commander.core.llm.usage import Usage
+from incident_commander.core.texts import wording as text
+from incident_commander.incidents.impact.usage import CallFigures, Spent, spent_of
 
 
 def tokens_text(sent: int | None, received: int | None) -> str:

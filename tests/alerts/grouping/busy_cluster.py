@@ -4,7 +4,7 @@ import random
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from .intake_bench import Labels
+from ..intake_bench import Labels
 
 _LETTERS = "bcdfghjklmnpqrstvwxz2456789"
 _TEAMS = ("parking", "tickets", "lockers", "weather", "museum", "ferries", "libraries", "permits", "pools", "archives")

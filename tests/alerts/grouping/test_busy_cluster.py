@@ -5,9 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from ..store.databases import opened
+from tests.core.store.databases import opened
+
+from ..intake_bench import IntakeBench
 from .busy_cluster import BusyCluster
-from .intake_bench import IntakeBench
 
 
 @pytest.mark.parametrize(

@@ -4,11 +4,11 @@ from pathlib import Path
 
 from sqlalchemy import text
 
-from incident_commander.store import migrate
-from incident_commander.store.migrations import downgrade
+from incident_commander.core.store import migrate
+from incident_commander.core.store.migrations import downgrade
+from tests.core.store.databases import Home, connected, opened, url_of
 
-from ..store.databases import Home, connected, opened, url_of
-from .intake_bench import IntakeBench
+from ..intake_bench import IntakeBench
 
 ERRORS = {"alertname": "ManyErrors", "service": "seats"}
 

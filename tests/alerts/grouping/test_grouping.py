@@ -5,12 +5,12 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.ingest import parse_alertmanager
-from incident_commander.ingest.labels import earlier_fingerprint
+from incident_commander.alerts import parse_alertmanager
+from incident_commander.alerts.parsing.labels import earlier_fingerprint
+from tests.core.store.databases import opened
 
-from ..store.databases import opened
-from .intake_bench import IntakeBench, Labels
-from .worlds import NOON, FixedTopology
+from ..intake_bench import IntakeBench, Labels
+from ..worlds import NOON, FixedTopology
 
 
 @pytest.fixture

@@ -4,10 +4,10 @@ import random
 
 import pytest
 
-from incident_commander.ingest import grouping
+from incident_commander.alerts.grouping import matching as grouping
+from tests.core.store.databases import opened
 
-from ..store.databases import opened
-from .intake_bench import IntakeBench
+from ..intake_bench import IntakeBench
 
 OPTIONAL = {"namespace": 6, "node": 25, "team": 5, "rack": 12, "cluster": 3}
 

@@ -2,15 +2,15 @@
 
 import pytest
 
-from incident_commander.domain.findings import Diagnosis, Location
-from incident_commander.domain.telemetry import Machine, Service, Topology
-from incident_commander.ingest.aws_resources import under_resource_names
-from incident_commander.ingest.grouping_upkeep import tie_suspect
+from incident_commander.alerts.grouping.upkeep import tie_suspect
+from incident_commander.alerts.naming.aws_resources import under_resource_names
+from incident_commander.core.diagnosis.findings import Diagnosis, Location
+from incident_commander.core.telemetry import Machine, Service, Topology
+from tests.core.store.databases import opened
+from tests.telemetry.topology.test_probes import Known
 
-from ..store.databases import opened
-from ..telemetry.topology.test_probes import Known
-from .intake_bench import IntakeBench
-from .worlds import Worlds
+from ..intake_bench import IntakeBench
+from ..worlds import Worlds
 
 TOPOLOGY = Topology(
     services=(

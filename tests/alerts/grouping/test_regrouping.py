@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.ingest import CannotRegroup, merge, move, split
-from incident_commander.store import UnknownIncident
+from incident_commander.alerts import CannotRegroup, merge, move, split
+from incident_commander.core.store import UnknownIncident
+from tests.core.store.databases import opened
 
-from ..store.databases import opened
-from .intake_bench import IntakeBench, Labels
+from ..intake_bench import IntakeBench, Labels
 
 ERRORS = {"alertname": "ManyErrors", "service": "seats", "severity": "critical"}
 SLOW = {"alertname": "SlowAnswers", "service": "seats", "severity": "warning"}

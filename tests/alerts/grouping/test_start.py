@@ -2,16 +2,16 @@
 
 import pytest
 
-from incident_commander.agents.postmortem import postmortem
-from incident_commander.business.facts import History
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.times import incident_times
-from incident_commander.ingest import merge, move, split
-from incident_commander.views.pages.incident_row import incident_rows
-from incident_commander.views.reports.public_incident import public_incident
+from incident_commander.alerts import merge, move, split
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.times import incident_times
+from incident_commander.incidents.impact.facts import History
+from incident_commander.incidents.postmortem import postmortem
+from incident_commander.web.views.pages.incident_row import incident_rows
+from incident_commander.web.views.reports.public_incident import public_incident
+from tests.core.store.databases import opened
 
-from ..store.databases import opened
-from .intake_bench import IntakeBench, at
+from ..intake_bench import IntakeBench, at
 
 DAY = 1440
 THROTTLED = {"alertname": "CPUThrottlingHigh", "service": "archive", "severity": "info"}

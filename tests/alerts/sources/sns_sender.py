@@ -12,7 +12,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
 from cryptography.x509.oid import NameOID
 from pydantic import JsonValue
 
-from incident_commander.domain.base import JsonObject
+from incident_commander.core.base import JsonObject
 
 TOPIC = "arn:aws:sns:eu-west-1:111122223333:alarms"
 CERTIFICATE_URL = "https://sns.eu-west-1.amazonaws.com/SimpleNotificationService-0123456789abcdef.pem"

@@ -11,16 +11,16 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import JsonValue
 
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.base import JsonObject
-from incident_commander.ingest.bad_alert import BadAlert, Parsed
-from incident_commander.ingest.limits import MAX_ALERTS
-from incident_commander.ingest.sources.eventbridge import parse_eventbridge
-from incident_commander.ingest.sources.sns import parse_sns
+from incident_commander.alerts.parsing.bad_alert import BadAlert, Parsed
+from incident_commander.alerts.parsing.limits import MAX_ALERTS
+from incident_commander.alerts.sources.eventbridge import parse_eventbridge
+from incident_commander.alerts.sources.sns import parse_sns
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import JsonObject
 
-from .alarms import event, message
+from ..alarms import event, message
+from ..test_parsers import json_values
 from .sns_sender import TOPIC
-from .test_parsers import json_values
 
 NOW = datetime(2026, 3, 1, 12, tzinfo=UTC)
 

@@ -8,9 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import JsonValue
 
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.base import JsonObject
-from incident_commander.ingest import (
+from incident_commander.alerts import (
     BadAlert,
     Parsed,
     parse_alertmanager,
@@ -19,6 +17,8 @@ from incident_commander.ingest import (
     parse_cloud_events,
     parse_generic,
 )
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import JsonObject
 
 NOW = datetime(2026, 3, 1, 12, tzinfo=UTC)
 ALERT: JsonObject = {"name": "DiskAlmostFull", "service": "checkout", "severity": "high", "summary": "97 % used"}

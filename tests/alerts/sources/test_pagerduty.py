@@ -8,11 +8,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import JsonValue
 
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.base import JsonObject
-from incident_commander.domain.change import ReportedChange
-from incident_commander.ingest import BadAlert, integration, parse_pagerduty, parse_pagerduty_change
-from incident_commander.ingest.sources.pagerduty import PagerDutyEvent
+from incident_commander.alerts import BadAlert, integration, parse_pagerduty, parse_pagerduty_change
+from incident_commander.alerts.sources.pagerduty import PagerDutyEvent
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import JsonObject
+from incident_commander.core.change import ReportedChange
 
 NOW = datetime(2026, 3, 1, 12, tzinfo=UTC)
 KEY = "0123456789abcdef0123456789abcdef"

@@ -4,11 +4,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from incident_commander.ingest.sources.sns_https import MAX_ANSWER_BYTES, SnsOverHttps
-from incident_commander.ingest.sources.sns_trust import SnsRefused, SnsUnavailable
-
-from ..http_server import QuietHandler, http_server
-from ..running import free_port
+from incident_commander.alerts.sources.sns_https import MAX_ANSWER_BYTES, SnsOverHttps
+from incident_commander.alerts.sources.sns_trust import SnsRefused, SnsUnavailable
+from tests.http_server import QuietHandler, http_server
+from tests.running import free_port
 
 ANSWERS = {
     "/certificate.pem": (200, b"a certificate"),

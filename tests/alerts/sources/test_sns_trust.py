@@ -6,16 +6,16 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from pydantic import JsonValue
 
-from incident_commander.domain.base import JsonObject
-from incident_commander.ingest.bad_alert import BadAlert
-from incident_commander.ingest.sources.sns import read_envelope
-from incident_commander.ingest.sources.sns_trust import (
+from incident_commander.alerts.parsing.bad_alert import BadAlert
+from incident_commander.alerts.sources.sns import read_envelope
+from incident_commander.alerts.sources.sns_trust import (
     KEPT_CERTIFICATES,
     SnsRefused,
     SnsTrust,
     SnsUnavailable,
     Unverified,
 )
+from incident_commander.core.base import JsonObject
 
 from .sns_sender import CERTIFICATE_URL, TOPIC, SnsSender, certificate, confirmation, envelope, signed, stamp
 

@@ -7,9 +7,9 @@ import pytest
 
 from incident_commander.bench.causes.rewording import load_sentences, reworded
 from incident_commander.bench.causes.sets import practice_cases
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import LogRecord
-from incident_commander.sandbox.signals import logs, service_log, trail
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.demo.simulator.signals import logs, service_log, trail
 
 VALUES = ("GRANT role=owner", "REVOKE ALL", "Mozilla/5.0 (compatible)", "GET /", "POST /", "identity=")
 """Texts of the simulator that only fill a placeholder."""

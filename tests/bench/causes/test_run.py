@@ -6,14 +6,14 @@ from typing import Any
 
 import pytest
 
-from incident_commander.analysis import weights
-from incident_commander.analysis.learning.fitting import Example
-from incident_commander.analysis.root_cause.evidence import Row
-from incident_commander.analysis.weights import Weights, prior_weights, shipped_weights
 from incident_commander.bench.causes import run
 from incident_commander.bench.causes.ablation import ablate
-from incident_commander.domain.base import ServiceName
-from incident_commander.views.case_report import diagnose_folder
+from incident_commander.core.base import ServiceName
+from incident_commander.diagnosis import weights
+from incident_commander.diagnosis.learning.fitting import Example
+from incident_commander.diagnosis.root_cause.evidence import Row
+from incident_commander.diagnosis.weights import Weights, prior_weights, shipped_weights
+from incident_commander.web.views.terminal.case_report import diagnose_folder
 
 from .made_up import bench_causes, write_case
 

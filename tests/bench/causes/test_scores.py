@@ -6,9 +6,9 @@ import pytest
 from incident_commander.bench.causes.baselines import Baselines, baselines
 from incident_commander.bench.causes.report import report_of, report_text
 from incident_commander.bench.causes.scores import CaseScore, Label, score
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import Diagnosis, FaultKind, Hypothesis, Location, Verdict
-from incident_commander.domain.telemetry import MetricSeries, Observations, Window, from_epoch
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind, Hypothesis, Location, Verdict
+from incident_commander.core.telemetry import MetricSeries, Observations, Window, from_epoch
 
 DB, WEB = ServiceName("db"), ServiceName("web")
 

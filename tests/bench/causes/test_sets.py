@@ -7,7 +7,7 @@ import pytest
 
 from incident_commander.bench.causes import folders, sets
 from incident_commander.bench.causes.sets import LabelledCase, find_sets
-from incident_commander.bench.reading import BadData
+from incident_commander.bench.input_files import BadData
 
 from ..test_petshop import NODES, write_issue, write_metrics
 from .made_up import bench_causes, write_case

@@ -5,10 +5,10 @@ from pathlib import Path
 
 from typer.testing import CliRunner, Result
 
-from incident_commander.cli import command_line
+from incident_commander.server.cli import command_line
+from tests.llm.scripted import citing
 
-from ..bench.causes.made_up import write_case
-from ..reasoning.scripted import citing
+from ..causes.made_up import write_case
 
 TELLING = "tariff table was retired"
 reading = citing(TELLING, "bad_config")

@@ -1,1 +1,1 @@
-from ..bench.causes.conftest import without_recordings  # noqa: F401
+from ..causes.conftest import without_recordings  # noqa: F401

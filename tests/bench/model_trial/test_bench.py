@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 
 from incident_commander.bench.causes import lab
-from incident_commander.reasoning.chat import ToolUse
-from incident_commander.reasoning.investigation.investigator import MOST_TOKENS
+from incident_commander.llm.chat import ToolUse
+from incident_commander.llm.investigation.investigator import MOST_TOKENS
+from tests.llm.model_server import hanging, model_server
+from tests.llm.scripted import Script, Sent, answer, inventing, looping, misreading, undecided
 
-from ..reasoning.model_server import hanging, model_server
-from ..reasoning.scripted import Script, Sent, answer, inventing, looping, misreading, undecided
 from .cases import reading, run, write_unfamiliar
 
 pytestmark = pytest.mark.usefixtures("long_computation")

@@ -4,16 +4,16 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.model_trial import trial
-from incident_commander.reasoning.chat import ToolUse
+from incident_commander.bench.model_trial import trial
+from incident_commander.llm.chat import ToolUse
+from tests.llm.model_server import HttpError, model_server
+from tests.llm.scripted import Sent, answer, choosing, inventing, undecided
+from tests.running import REPOSITORY
 
-from ..bench.causes.made_up import write_case
-from ..reasoning.model_server import HttpError, model_server
-from ..reasoning.scripted import Sent, answer, choosing, inventing, undecided
-from ..running import REPOSITORY
+from ..causes.made_up import write_case
 from .cases import TELLING, reading, run, write_unfamiliar
 
-CONFIRMED = REPOSITORY / "tests/analysis/recorded/othershop/config/data"
+CONFIRMED = REPOSITORY / "tests/diagnosis/recorded/othershop/config/data"
 
 
 def without_seconds(text: str) -> str:

@@ -3,18 +3,18 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.bench.calibration import (
+from incident_commander.bench.input_files import BadData
+from incident_commander.bench.quality.calibration import (
     Halves,
     calibration_table,
     data_halves,
     practice_halves,
     report_of,
 )
-from incident_commander.bench.diagnoses import Diagnosed
-from incident_commander.bench.reading import BadData
-from incident_commander.bench.reliability import Stated
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import FaultKind, Hypothesis
+from incident_commander.bench.quality.diagnoses import Diagnosed
+from incident_commander.bench.quality.reliability import Stated
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind, Hypothesis
 
 NOW = datetime(2026, 11, 24, 12, tzinfo=UTC)
 

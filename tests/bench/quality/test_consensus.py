@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from incident_commander.bench.ballot_trials import Ballotted, Faulty, Trial, assignments, try_incident
-from incident_commander.bench.consensus import consensus_table, interval, score
-from incident_commander.consensus.faults import FAULT_KINDS
-from incident_commander.domain.ballot import VOTERS
+from incident_commander.bench.quality.ballot_trials import Ballotted, Faulty, Trial, assignments, try_incident
+from incident_commander.bench.quality.consensus import consensus_table, interval, score
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.fixes.consensus.faults import FAULT_KINDS
 
 ONE_LIES: Faulty = (("detection", "lie"),)
 TWO_COLLUDE: Faulty = (("detection", "collude"), ("diagnosis", "collude"))

@@ -2,10 +2,10 @@
 
 import pytest
 
-from incident_commander.bench.diagnoses import Diagnosed, diagnose_world, diagnoses_table, summarise
-from incident_commander.bench.scenarios import Outcome, VerdictCount
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import FaultKind
+from incident_commander.bench.quality.diagnoses import Diagnosed, diagnose_world, diagnoses_table, summarise
+from incident_commander.bench.quality.scenarios import Outcome, VerdictCount
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
 
 DATABASE = ServiceName("orders-db")
 

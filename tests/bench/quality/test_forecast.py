@@ -5,12 +5,12 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.analysis.forecast.limits import Forecast, time_to_limit
 from incident_commander.bench.commands import app
-from incident_commander.bench.forecast import Asked, ask, run_forecast, score_forecasts
-from incident_commander.bench.forecast_peers import last_value, linear
-from incident_commander.bench.forecast_series import FAMILIES, given, simulated
-from incident_commander.bench.reading import BadData
+from incident_commander.bench.input_files import BadData
+from incident_commander.bench.quality.forecast import Asked, ask, run_forecast, score_forecasts
+from incident_commander.bench.quality.forecast_peers import last_value, linear
+from incident_commander.bench.quality.forecast_series import FAMILIES, given, simulated
+from incident_commander.diagnosis.forecast.limits import Forecast, time_to_limit
 
 
 def forecast(probability: float, earliest: float | None = None, latest: float | None = None) -> Forecast:

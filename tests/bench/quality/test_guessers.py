@@ -4,13 +4,13 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.bench.guessers import oldest_alert_guess, random_guess
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.base import Fingerprint, ServiceName
-from incident_commander.domain.plan import ActionName
-from incident_commander.domain.practice import TrueCause
-from incident_commander.domain.telemetry import Service, Topology
+from incident_commander.bench.quality.guessers import oldest_alert_guess, random_guess
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import Fingerprint, ServiceName
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.practice import TrueCause
+from incident_commander.core.telemetry import Service, Topology
+from incident_commander.fixes.catalogue import load_catalogue
 
 START = datetime(2026, 1, 1, tzinfo=UTC)
 API, DATABASE, UNKNOWN = ServiceName("orders-api"), ServiceName("orders-db"), ServiceName("bought-in")

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.bench.learning import (
+from incident_commander.bench.quality.learning import (
     ARMS,
     Arm,
     ArmResult,

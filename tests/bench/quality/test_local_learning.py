@@ -2,11 +2,11 @@
 
 import pytest
 
-from incident_commander.analysis.learning.fitting import Example
-from incident_commander.analysis.root_cause.evidence import Row
-from incident_commander.analysis.weights import prior_weights
-from incident_commander.bench.local_learning import local_learning_table, measure
-from incident_commander.bench.reading import BadData
+from incident_commander.bench.input_files import BadData
+from incident_commander.bench.quality.local_learning import local_learning_table, measure
+from incident_commander.diagnosis.learning.fitting import Example
+from incident_commander.diagnosis.root_cause.evidence import Row
+from incident_commander.diagnosis.weights import prior_weights
 
 PRIOR = prior_weights()
 ONE, OTHER = [rule for rule, weight in PRIOR.items() if weight >= 1][:2]

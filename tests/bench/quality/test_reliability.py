@@ -5,9 +5,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.learning.calibration import LogOdds
-from incident_commander.analysis.learning.calibration_report import REPORT, UnreadableReport, load_report
-from incident_commander.bench.reliability import Stated, fit_log_odds, mapped, reliability
+from incident_commander.bench.quality.reliability import Stated, fit_log_odds, mapped, reliability
+from incident_commander.diagnosis.learning.calibration import LogOdds
+from incident_commander.diagnosis.learning.calibration_report import REPORT, UnreadableReport, load_report
 
 STATEMENTS = st.lists(st.builds(Stated, st.floats(0, 1), st.booleans()), min_size=1, max_size=60)
 

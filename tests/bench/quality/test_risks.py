@@ -1,4 +1,4 @@
-from incident_commander.bench.risks import risks_table, run_risks
+from incident_commander.bench.quality.risks import risks_table, run_risks
 
 
 def test_the_benchmark_finds_planted_risks_and_few_false_ones():

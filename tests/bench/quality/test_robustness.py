@@ -2,12 +2,11 @@
 
 import pytest
 
-from incident_commander.bench.reading import BadData
-from incident_commander.bench.robustness import recorded_questions, robustness, robustness_table
-from incident_commander.bench.variations import Question
-from incident_commander.domain.telemetry import Observations, Window, from_epoch
-
-from ..analysis.series import EPOCH, clock, series, step
+from incident_commander.bench.input_files import BadData
+from incident_commander.bench.quality.robustness import recorded_questions, robustness, robustness_table
+from incident_commander.bench.quality.variations import Question
+from incident_commander.core.telemetry import Observations, Window, from_epoch
+from tests.diagnosis.series import EPOCH, clock, series, step
 
 
 def test_the_same_facts_give_the_same_answer_and_a_lost_one_is_listed():

@@ -1,15 +1,14 @@
 """Scores over many practice runs: what counts as right, and over which runs a share is taken."""
 
-from incident_commander.actions.catalogue import load_catalogue
+from incident_commander.bench.performance.speed import summarise_practice
 from incident_commander.bench.practice import WatchedRun
-from incident_commander.bench.scenarios import VerdictCount, case_results, score, scores_table
-from incident_commander.bench.speed import summarise_practice
-from incident_commander.domain.base import IncidentId, RunId, ServiceName
-from incident_commander.domain.findings import FaultKind
-from incident_commander.domain.plan import ActionName
-from incident_commander.domain.practice import TrueCause
-from incident_commander.domain.telemetry import Service, Topology
-from incident_commander.replay.run_report import (
+from incident_commander.bench.quality.scenarios import VerdictCount, case_results, score, scores_table
+from incident_commander.core.base import IncidentId, RunId, ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.practice import TrueCause
+from incident_commander.core.telemetry import Service, Topology
+from incident_commander.demo.replay.run_report import (
     CertificateReport,
     ClockReport,
     LedgerState,
@@ -18,7 +17,8 @@ from incident_commander.replay.run_report import (
     RootCauseReport,
     RunReport,
 )
-from tests.ui.recorded import courses
+from incident_commander.fixes.catalogue import load_catalogue
+from tests.web.ui.recorded import courses
 
 API, DATABASE = ServiceName("orders-api"), ServiceName("orders-db")
 TOPOLOGY = Topology(services=(Service(name=API, kind="api"), Service(name=DATABASE, kind="database")))

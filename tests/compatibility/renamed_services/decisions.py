@@ -12,23 +12,23 @@ from dataclasses import replace
 from pathlib import Path
 from unittest.mock import AsyncMock
 
-from incident_commander.access.rights import Rights
-from incident_commander.actions import policy
-from incident_commander.domain.plan import Action, Plan
-from incident_commander.domain.policy import Circumstances
-from incident_commander.ingest import Intake, parse_alertmanager
-from incident_commander.paging.matching import RouteCriteria
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.paging.routes.routing_file import RoutingFile
-from incident_commander.paging.silenced import covers
-from incident_commander.paging.silences import SilencedAlerts
+from incident_commander.alerts import Intake, parse_alertmanager
+from incident_commander.core.access.rights import Rights
+from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.fixes.policy import Circumstances
+from incident_commander.fixes.policy import policy
+from incident_commander.oncall.matching import RouteCriteria
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.routes.routing_file import RoutingFile
+from incident_commander.oncall.silenced import covers
+from incident_commander.oncall.silences import SilencedAlerts
+from tests.alerts.worlds import NOON, Worlds
+from tests.core.store.databases import opened
 
-from ...ingest.worlds import NOON, Worlds
-from ...store.databases import opened
 from .systems import SYSTEMS, labels_in
 
 try:
-    from incident_commander.actions.former_targets import plan_as_listed
+    from incident_commander.fixes.policy.former_targets import plan_as_listed
 except ImportError:  # version 0.4 ran a plan as it was proposed
 
     def plan_as_listed(plan, *_):

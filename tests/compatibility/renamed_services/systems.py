@@ -2,10 +2,10 @@
 
 from dataclasses import dataclass, field, replace
 
-from incident_commander.domain.telemetry import AccountNames, Service, Topology
-from incident_commander.telemetry.prometheus.inventory import inventory_of
+from incident_commander.core.telemetry import AccountNames, Service, Topology
 from incident_commander.telemetry.prometheus.queries import load_queries
-from incident_commander.telemetry.prometheus.survey import Sample, Survey, measures_of
+from incident_commander.telemetry.prometheus.services.inventory import inventory_of
+from incident_commander.telemetry.prometheus.services.survey import Sample, Survey, measures_of
 from incident_commander.telemetry.topology.merging import merged_topology
 
 _REPORTS = ("procstat_", "redis_clients", "aws_")

@@ -7,8 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from .. import http_client
-from ..running import ProcessGroup, free_port
+from tests import http_client
+from tests.running import ProcessGroup, free_port
 
 
 @contextlib.contextmanager

@@ -6,16 +6,15 @@ from unittest.mock import AsyncMock, patch
 
 import httpx
 
-from incident_commander.composition import Commander, build
-from incident_commander.domain.settings import Settings
-from incident_commander.response.ledger_verifier import LedgerVerifier
-from incident_commander.response.lifecycle import Lifecycle
-from incident_commander.ui.hosting.proxy import BehindProxy
-from tests.store.databases import migrate_from_template
-
-from ..api.acting import ACTING, TOKEN
-from ..api.operations import InThread
-from ..api.served import webhook
+from incident_commander.core.settings import Settings
+from incident_commander.incidents.ledger_verifier import LedgerVerifier
+from incident_commander.incidents.lifecycle import Lifecycle
+from incident_commander.server.composition import Commander, build
+from incident_commander.web.ui.hosting.proxy import BehindProxy
+from tests.core.store.databases import migrate_from_template
+from tests.web.api.acting import ACTING, TOKEN
+from tests.web.api.operations import InThread
+from tests.web.api.served import webhook
 
 PASSWORD = "four unrelated words here"
 URL = "http://127.0.0.1:8000"

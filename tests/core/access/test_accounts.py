@@ -8,13 +8,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 from typer.testing import CliRunner
 
-from incident_commander.access import accounts
-from incident_commander.access.attempts import CLIENT_BURST
-from incident_commander.access.rights import ROLES, BadRole, Rights, parse_roles
-from incident_commander.cli import command_line
-from incident_commander.paging.on_call.subscriptions import subscription_keys
+from incident_commander.core.access import accounts
+from incident_commander.core.access.attempts import CLIENT_BURST
+from incident_commander.core.access.rights import ROLES, BadRole, Rights, parse_roles
+from incident_commander.oncall.duty.subscriptions import subscription_keys
+from incident_commander.server.cli import command_line
+from tests.web.api.acting import TOKEN
 
-from ..api.acting import TOKEN
 from .team import PASSWORD, name_of, team_in
 
 GRACE = {"name": " gRACE", "password": PASSWORD}

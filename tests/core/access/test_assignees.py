@@ -4,11 +4,11 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.paging.silences import moment
-from incident_commander.ui.ops.commands import carry_out
+from incident_commander.oncall.silences import moment
+from incident_commander.web.ui.ops.incident.commands import carry_out
+from tests.web.api.acting import ACTING
+from tests.web.api.served import assert_refused, webhook
 
-from ..api.acting import ACTING
-from ..api.served import assert_refused, webhook
 from .team import team_in
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")

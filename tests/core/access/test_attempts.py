@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.access import Attempts, TooManyAttempts
-from incident_commander.access.attempts import (
+from incident_commander.core.access import Attempts, TooManyAttempts
+from incident_commander.core.access.attempts import (
     CLIENT_BURST,
     CLIENT_SECONDS,
     KNOWN_CLIENTS,

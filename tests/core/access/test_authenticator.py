@@ -6,8 +6,15 @@ from pathlib import Path
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.access import Attempts, Authenticator, KeptToken, SetToken, TooManyAttempts, Unauthenticated
-from incident_commander.access.attempts import CLIENT_BURST
+from incident_commander.core.access import (
+    Attempts,
+    Authenticator,
+    KeptToken,
+    SetToken,
+    TooManyAttempts,
+    Unauthenticated,
+)
+from incident_commander.core.access.attempts import CLIENT_BURST
 
 HERE = "127.0.0.1"
 

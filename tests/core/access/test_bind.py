@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.access import ExposedBind, KeptToken, SetToken, require_safe_bind
+from incident_commander.core.access import ExposedBind, KeptToken, SetToken, require_safe_bind
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "127.1.2.3", "::1", "localhost"])

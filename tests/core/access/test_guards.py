@@ -6,13 +6,13 @@ import json
 
 import pytest
 
-from incident_commander.access.senders import SIGNATURE_HEADERS
-from incident_commander.api.wrong_paths import ENDPOINTS
-from incident_commander.domain.settings import BadSettings, Settings
-from incident_commander.operating.preflight import require_startable
-from incident_commander.response.people import permission
+from incident_commander.core.access.senders import SIGNATURE_HEADERS
+from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.incidents.people import permission
+from incident_commander.server.operating.preflight import require_startable
+from incident_commander.web.api.alerts.wrong_paths import ENDPOINTS
+from tests.web.api.served import CHECKOUT, webhook
 
-from ..api.served import CHECKOUT, webhook
 from .team import URL, team_in
 
 SECRET, ALERTS = "the-secret-of-grafana-1", "/api/alerts/alertmanager"

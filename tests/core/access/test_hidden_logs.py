@@ -7,35 +7,35 @@ import httpx2
 import pytest
 from starlette.requests import HTTPConnection
 
-from incident_commander.access.rules import rules
-from incident_commander.agents.postmortem import postmortem
-from incident_commander.domain.log_access import limit_logs_to
-from incident_commander.domain.risk import TrackedRisk
-from incident_commander.domain.telemetry import DATABASE_FINDING, LogRecord
-from incident_commander.response.file_diffs import diffs_for
-from incident_commander.response.memory import remembered_of
-from incident_commander.response.people.pins import pin
-from incident_commander.response.summaries.making import summary_of
-from incident_commander.response.summaries.storage import store_summary
-from incident_commander.store.manual_changes import append
-from incident_commander.store.risks import put_risk
-from incident_commander.ui.live import Broadcaster
-from incident_commander.ui.operator import CALLER, allowed_address
-from incident_commander.views.conversations import Asker
-from incident_commander.views.pages.address import INCIDENTS, PATHS, TABS
-from incident_commander.views.pages.reading import Pages
-from incident_commander.views.recording.folder import RecordingsFolder
+from incident_commander.core.access.rules import rules
+from incident_commander.core.diagnosis.risk import TrackedRisk
+from incident_commander.core.privacy.log_access import limit_logs_to
+from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.repositories.risks import put_risk
+from incident_commander.core.telemetry import DATABASE_FINDING, LogRecord
+from incident_commander.incidents.collecting.file_diffs import diffs_for
+from incident_commander.incidents.learning.memory import remembered_of
+from incident_commander.incidents.people.pins import pin
+from incident_commander.incidents.postmortem import postmortem
+from incident_commander.incidents.summaries.making import summary_of
+from incident_commander.incidents.summaries.storage import store_summary
+from incident_commander.web.ui.live import Broadcaster
+from incident_commander.web.ui.operator import CALLER, allowed_address
+from incident_commander.web.views.incident.conversations import Asker
+from incident_commander.web.views.pages.address import INCIDENTS, PATHS, TABS
+from incident_commander.web.views.pages.loading import Pages
+from incident_commander.web.views.recording.folder import RecordingsFolder
+from tests.incidents import serving
+from tests.incidents.model.test_model_diffs import VALUE, with_an_edited_host
+from tests.incidents.model.test_model_investigations import ALERT, Mill, investigated, serving_with
+from tests.llm.model_server import model_server
+from tests.llm.scripted import answer
+from tests.loopback.account.test_mcp import over_http
+from tests.web.api.acting import TOKEN
+from tests.web.ui.doubles import RecordedSockets
+from tests.web.views.test_defects import SELECTOR
 
-from ..api.acting import TOKEN
-from ..loopback.account.test_mcp import over_http
-from ..reasoning.model_server import model_server
-from ..reasoning.scripted import answer
-from ..response import serving
-from ..response.test_model_diffs import VALUE, with_an_edited_host
-from ..response.test_model_investigations import ALERT, Mill, investigated, serving_with
 from ..store.databases import sqlite_home
-from ..ui.doubles import RecordedSockets
-from ..views.test_defects import SELECTOR
 from .team import URL, team_in
 
 pytestmark = pytest.mark.usefixtures("processes")
@@ -69,7 +69,7 @@ def quoting_everything(sent):
 
 async def plant_marks(folder, monkeypatch):
     """Investigate an incident, pin its log lines, write its postmortem, remember it, and store a quoting risk."""
-    monkeypatch.setattr("incident_commander.response.observe.with_host_state", with_an_edited_host)
+    monkeypatch.setattr("incident_commander.incidents.collecting.observe.with_host_state", with_an_edited_host)
     (hosts_file := folder / "hosts.toml").write_text("live = []")
     with model_server(quoting_everything) as model:
         async with serving_with(model, TwoTeams(), folder, operator_token=TOKEN, hosts_file=hosts_file) as commander:

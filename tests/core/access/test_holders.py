@@ -1,7 +1,7 @@
 """Who holds a right, and who can approve an action."""
 
-from incident_commander.access.holders import approvers, holders
-from incident_commander.store.accounts import Account
+from incident_commander.core.access.holders import approvers, holders
+from incident_commander.core.store.repositories.accounts import Account
 
 TEAMS = {"payments": ["Checkout", "billing"]}
 GROUP_ROLES = {"sre": ("approver",)}

@@ -4,11 +4,11 @@ import httpx
 import pytest
 from starlette.responses import PlainTextResponse
 
-from incident_commander.domain.settings import Settings
-from incident_commander.ui.hosting.proxy import BehindProxy, KnownHosts
+from incident_commander.core.settings import Settings
+from incident_commander.web.ui.hosting.proxy import BehindProxy, KnownHosts
+from tests.web.api.acting import ACTING
+from tests.web.api.served import CHECKOUT, assert_refused, webhook
 
-from ..api.acting import ACTING
-from ..api.served import CHECKOUT, assert_refused, webhook
 from .team import team_in
 
 FOREIGN = {"Host": "other.example:8000"}

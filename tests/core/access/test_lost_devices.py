@@ -5,10 +5,10 @@ import asyncio
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.cli import command_line, people
-from incident_commander.paging.channels.web_push import Subscription
+from incident_commander.oncall.channels.web_push import Subscription
+from incident_commander.server.cli import command_line, people
+from tests.oncall.push_service import PushService
 
-from ..paging.push_service import PushService
 from .team import PASSWORD, team_in
 
 ROUTES = """

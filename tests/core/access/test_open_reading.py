@@ -4,16 +4,16 @@ import re
 
 import pytest
 
-from incident_commander.access.open_reading import open_reading_warnings, reading_row
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.log_access import limit_logs_to
-from incident_commander.domain.settings import Settings
-from incident_commander.response.stage_context import load_record
-from incident_commander.store.manual_changes import append
+from incident_commander.core.access.open_reading import open_reading_warnings, reading_row
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.privacy.log_access import limit_logs_to
+from incident_commander.core.settings import Settings
+from incident_commander.core.store.manual_changes import append
+from incident_commander.incidents.stage_context import load_record
+from tests.running import REPOSITORY
+from tests.web.ui import story
 
-from ..running import REPOSITORY
 from ..store.databases import incident
-from ..ui import story
 from .team import team_in
 
 QUOTING = Diagnosis(verdict="inconclusive", headline='cart logged "disk is full" at 10:00 UTC').model_dump(mode="json")

@@ -4,11 +4,11 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.paging.decisions.entitlement import OtherTeam
-from incident_commander.paging.decisions.histories import standing
-from incident_commander.ui.ops.commands import carry_out
+from incident_commander.oncall.decisions.entitlement import OtherTeam
+from incident_commander.oncall.decisions.histories import standing
+from incident_commander.web.ui.ops.incident.commands import carry_out
+from tests.web.api.served import assert_refused
 
-from ..api.served import assert_refused
 from .team import team_in
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")

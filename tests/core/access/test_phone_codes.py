@@ -6,8 +6,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from starlette.requests import HTTPConnection
 
-from incident_commander.access import phone_codes
-from incident_commander.access.accounts import BadAccount
+from incident_commander.core.access import phone_codes
+from incident_commander.core.access.accounts import BadAccount
 
 from .team import name_of, team_in
 from .test_accounts import with_token

@@ -5,12 +5,12 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from starlette.requests import HTTPConnection
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.actions.policy import DenyAll, FilePolicy
-from incident_commander.domain.plan import Plan
-from incident_commander.response.approvers import whom_to_ask
-from incident_commander.store.manual_changes import append
-from incident_commander.views.readiness import readiness_of
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.store.manual_changes import append
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.policy.policy import DenyAll, FilePolicy
+from incident_commander.incidents.fixing.approvers import whom_to_ask
+from incident_commander.web.views.setup.readiness import readiness_of
 
 from .team import name_of, team_in
 from .test_accounts import with_token

@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.access.reason import LONGEST_REASON, BadReason, reason_of
+from incident_commander.core.access.reason import LONGEST_REASON, BadReason, reason_of
 
 
 @pytest.mark.parametrize(

@@ -12,21 +12,21 @@ from reflex_base.utils.form import FORM_DATA_ENTRIES_KEY
 from starlette.requests import HTTPConnection
 from starlette.routing import Route
 
-from incident_commander.access.rules import rules
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.api.guards.gate import rule_of
-from incident_commander.domain.plan import Plan
-from incident_commander.domain.release import RELEASE
-from incident_commander.store.manual_changes import append
-from incident_commander.ui import app, reflex_internals, services
-from incident_commander.ui.gate import EventGate
-from incident_commander.ui.ops import commands
-from incident_commander.ui.reflex_internals import handler_name
-from incident_commander.views.pages.address import Address
-from incident_commander.views.pages.reading import Pages
+from incident_commander.core.access.rules import rules
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.release import RELEASE
+from incident_commander.core.store.manual_changes import append
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.web.api.guards.gate import rule_of
+from incident_commander.web.ui import app, reflex_internals, services
+from incident_commander.web.ui.gate import EventGate
+from incident_commander.web.ui.ops.incident import commands
+from incident_commander.web.ui.reflex_internals import handler_name
+from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.loading import Pages
+from tests.web.api.test_operators import address
+from tests.web.views.pages.test_risks import filling_disk, pages_with
 
-from ..api.test_operators import address
-from ..views.pages.test_risks import filling_disk, pages_with
 from .team import team_in
 
 assert app, "importing the pages defines every handler"

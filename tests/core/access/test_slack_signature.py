@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import SecretStr
 
-from incident_commander.access.slack_signature import FRESH_SECONDS, NotFromSlack, SlackSignatures, sign
+from incident_commander.core.access.slack_signature import FRESH_SECONDS, NotFromSlack, SlackSignatures, sign
 
 # The example of Slack's own documentation of version 0.
 SECRET = SecretStr("8f742231b10e8888abcd99yyyzzz85a5")

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.access import KeptToken, SetToken, TokenUnusable, WeakToken, token_source
-from incident_commander.access.token import digest_of
+from incident_commander.core.access import KeptToken, SetToken, TokenUnusable, WeakToken, token_source
+from incident_commander.core.access.token import digest_of
 
 
 def test_a_token_is_kept_as_its_hash_alone_for_its_owner_alone(tmp_path: Path) -> None:

@@ -1,7 +1,7 @@
 """Which names are joined, given some evidence."""
 
-from incident_commander.domain.discovery.hosts import ip_hash
-from incident_commander.domain.discovery.joining import Basis, Evidence, joined, renamings
+from incident_commander.core.discovery.hosts import ip_hash
+from incident_commander.core.discovery.joining import Basis, Evidence, joined, renamings
 
 
 def evidence(alias, name, basis=Basis.POD):

@@ -2,8 +2,8 @@
 
 import pytest
 
-from incident_commander.domain.discovery.proxy_logs import Forwarding, forwarding_in, without_visitor_text
-from incident_commander.domain.telemetry import LogRecord, from_epoch
+from incident_commander.core.discovery.proxy_logs import Forwarding, forwarding_in, without_visitor_text
+from incident_commander.core.telemetry import LogRecord, from_epoch
 
 NGINX = "[error] 7#7: *9 connect() failed (111: Connection refused), client: 192.0.2.1, server: wiki.example.org, "
 ACCESS = '192.0.2.1 - - "GET /a HTTP/1.1" 502 11 '

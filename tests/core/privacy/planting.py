@@ -11,8 +11,8 @@ from itertools import zip_longest
 from pathlib import Path
 from string import ascii_lowercase
 
-from incident_commander.hosts import probe
-from incident_commander.hosts.client import ListedHost, ProbeClient
+from incident_commander.platforms.hosts import probe
+from incident_commander.platforms.hosts.client.client import ListedHost, ProbeClient
 
 SOURCES = ("log", "alert", "diff")
 PART_CHARACTERS = 16

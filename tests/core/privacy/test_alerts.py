@@ -8,12 +8,12 @@ import httpx
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.store.masked_values import PREFIX
+from incident_commander.core.store.masked_values import PREFIX
+from tests.incidents.serving import commander, post
+from tests.loopback.receiver import receiving
+from tests.running import wait_until
+from tests.web.api.acting import ACTING, TOKEN
 
-from ..api.acting import ACTING, TOKEN
-from ..loopback.receiver import receiving
-from ..response.serving import commander, post
-from ..running import wait_until
 from .lines import PASSWORD
 
 pytestmark = pytest.mark.usefixtures("processes")

@@ -2,14 +2,13 @@
 
 from unittest.mock import patch
 
-from incident_commander.paging.delivery.publishing import of_installation
-from incident_commander.store.manual_changes import append
-
-from ..conclusions import diagnose
-from ..paging.conftest import apprise_plugins as apprise_plugins
-from ..paging.team import team
-from ..paging.test_paging import CHAIN
-from ..ui import story
+from incident_commander.core.store.manual_changes import append
+from incident_commander.oncall.delivery.publishing import of_installation
+from tests.conclusions import diagnose
+from tests.oncall.conftest import apprise_plugins as apprise_plugins
+from tests.oncall.team import team
+from tests.oncall.test_paging import CHAIN
+from tests.web.ui import story
 
 IN_ALERT, IN_LOG, RESPONDER, ON_CALL = "damson@example.com", "+44 20 7946 0958", "ana@example.com", "ben@example.com"
 QUOTATION = f'cart logged "no shard for {IN_LOG}" at 10:00 UTC'
@@ -22,7 +21,7 @@ def find_contacts(shown):
 
 async def store_as_earlier_version(shop):
     """Store an acknowledged incident whose alert and diagnosis are not masked."""
-    with patch("incident_commander.store.masked_values.mask_alert", lambda alert, _identify: alert):
+    with patch("incident_commander.core.store.masked_values.mask_alert", lambda alert, _identify: alert):
         incident = await shop.post("Errors", customer=IN_ALERT, owner=RESPONDER)
     await diagnose(shop.database, incident, story.DIAGNOSIS.updated({"quotations": (QUOTATION,)}))
     await shop.acknowledge("Errors", by=RESPONDER)

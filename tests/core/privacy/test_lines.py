@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.domain.texts.redaction import redact, redact_diff, redact_field, redact_fields, redact_secrets
-from incident_commander.hosts import probe
+from incident_commander.core.privacy.redaction import redact, redact_diff, redact_field, redact_fields, redact_secrets
+from incident_commander.platforms.hosts import probe
 
 from .lines import (
     CONTACTS,

@@ -13,23 +13,23 @@ from zipfile import ZipFile
 import httpx
 import pytest
 
-from incident_commander.domain.settings import Settings
-from incident_commander.domain.texts.redaction import redact
-from incident_commander.operating.backup import back_up
-from incident_commander.reasoning.chat import ToolUse
-from incident_commander.replay.incident_case import incident_case
-from incident_commander.response.knowledge import articles
-from incident_commander.response.stage_context import load_record
-from incident_commander.response.summaries.storage import load_summary
-from incident_commander.views.pages.address import TABS, Address
-from incident_commander.views.pages.reading import Pages
+from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.settings import Settings
+from incident_commander.incidents.export.incident_case import incident_case
+from incident_commander.incidents.learning.knowledge import articles
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.incidents.summaries.storage import load_summary
+from incident_commander.llm.chat import ToolUse
+from incident_commander.server.operating.backup import back_up
+from incident_commander.web.views.pages.address import TABS, Address
+from incident_commander.web.views.pages.loading import Pages
+from tests.incidents.model.test_model_investigations import investigated
+from tests.incidents.serving import commander, first, handed_over
+from tests.llm.model_server import model_server
+from tests.llm.scripted import undecided
+from tests.loopback.receiver import receiving
+from tests.web.api.acting import ACTING, TOKEN
 
-from ..api.acting import ACTING, TOKEN
-from ..loopback.receiver import receiving
-from ..reasoning.model_server import model_server
-from ..reasoning.scripted import undecided
-from ..response.serving import commander, first, handed_over
-from ..response.test_model_investigations import investigated
 from ..store.databases import sqlite_home
 from .planting import SOURCES, Fleet, load_services
 
@@ -133,7 +133,7 @@ def print_table(secrets, texts):
 async def test_no_place_shows_a_secret_that_another_hides(tmp_path, monkeypatch, caplog):
     caplog.set_level(logging.INFO, "incident_commander")
     services, fleet = load_services(FILE), Fleet([])
-    monkeypatch.setattr("incident_commander.hosts.fleet.load_fleet", lambda settings: fleet)
+    monkeypatch.setattr("incident_commander.platforms.hosts.client.fleet.load_fleet", lambda settings: fleet)
     (tmp_path / "hosts.toml").write_text("live = []")
     with (tmp_path / "topology.toml").open("w") as topology:
         for service in services:

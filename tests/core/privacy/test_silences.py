@@ -2,11 +2,11 @@
 
 from datetime import UTC, datetime, timedelta
 
-from incident_commander.views.pages.address import Address
-from incident_commander.views.pages.reading import Pages
+from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.loading import Pages
+from tests.web.api.acting import ACTING
 
 from ..access.team import team_in
-from ..api.acting import ACTING
 from .lines import PASSWORD
 
 OWNER = "ana@example.com"

@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator
 
 import pytest
 
-from incident_commander.store import Database
+from incident_commander.core.store import Database
 
 from .databases import Home, opened
 

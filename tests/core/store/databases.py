@@ -12,14 +12,14 @@ from tempfile import mkdtemp
 from sqlalchemy import Connection, create_engine
 from sqlalchemy.pool import NullPool
 
-from incident_commander.domain.alert import Alert, AlertSource, AlertStatus
-from incident_commander.domain.base import Fingerprint, IncidentId, JsonObject, ServiceName
-from incident_commander.domain.change import ChangeSource, ReportedChange
-from incident_commander.domain.event import NewEvent
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.telemetry import Change
-from incident_commander.store import Database, blocking_url, migrate
-from incident_commander.store.url import sqlite_file
+from incident_commander.core.alert import Alert, AlertSource, AlertStatus
+from incident_commander.core.base import Fingerprint, IncidentId, JsonObject, ServiceName
+from incident_commander.core.change import ChangeSource, ReportedChange
+from incident_commander.core.event import NewEvent
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Database, blocking_url, migrate
+from incident_commander.core.store.url import sqlite_file
+from incident_commander.core.telemetry import Change
 
 NOON = datetime(2026, 3, 1, 12, tzinfo=UTC)
 

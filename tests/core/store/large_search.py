@@ -1,4 +1,4 @@
-"""Measures searches in a year of incidents: `python -m tests.store.large_search DATABASE_URL`.
+"""Measures searches in a year of incidents: `python -m tests.core.store.large_search DATABASE_URL`.
 
 An empty database is filled and migrated first, which takes a few minutes. The figures are the CPU seconds of this
 process and the elapsed seconds. Only the second figure includes the work of a PostgreSQL server.
@@ -17,12 +17,12 @@ from random import Random
 
 from sqlalchemy import MetaData, inspect
 
-from incident_commander.store import Database, migrate
-from incident_commander.store.incident_list import Moment
-from incident_commander.store.search.index import create_index, drop_index
-from incident_commander.store.search.words import alert_texts, indexed
-from incident_commander.views.pages.address import Address
-from incident_commander.views.pages.incident_list import incident_list
+from incident_commander.core.store import Database, migrate
+from incident_commander.core.store.repositories.incident_list import Moment
+from incident_commander.core.store.search.index import create_index, drop_index
+from incident_commander.core.store.search.words import alert_texts, indexed
+from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.incident_list import incident_list
 
 from .databases import NOON, Home, alert, connected, incident
 

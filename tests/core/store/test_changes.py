@@ -2,9 +2,9 @@
 
 from datetime import timedelta
 
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import Window
-from incident_commander.store import Database
+from incident_commander.core.base import ServiceName
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import Window
 
 from .databases import NOON, reported_change
 

@@ -8,13 +8,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from incident_commander.domain.release import RELEASE
-from incident_commander.store import Database, DatabaseUnusable, NewerData, check_data_version, migrate
-from incident_commander.store.data_version import DATA_VERSION, RELEASE_SERIES
-from incident_commander.store.migrations import downgrade
-from incident_commander.store.upkeep.upgrade_backup import back_up_before_upgrade
+from incident_commander.core.release import RELEASE
+from incident_commander.core.store import Database, DatabaseUnusable, NewerData, check_data_version, migrate
+from incident_commander.core.store.data_version import DATA_VERSION, RELEASE_SERIES
+from incident_commander.core.store.migrations import downgrade
+from incident_commander.core.store.upkeep.upgrade_backup import back_up_before_upgrade
+from tests.running import REPOSITORY
 
-from ..running import REPOSITORY
 from .databases import connected, new_event, opened, sqlite_home
 
 PREVIOUS = f"{int(DATA_VERSION) - 1:04}"
@@ -43,7 +43,7 @@ def copy(tmp_path):
 
 def test_this_release_has_its_own_migration_and_the_newest_migration_is_the_data_version(tmp_path, copy):
     assert RELEASE.version.rpartition(".")[0] == RELEASE_SERIES
-    migrations = REPOSITORY / "incident_commander/store/migrations/versions"
+    migrations = REPOSITORY / "incident_commander/core/store/migrations/versions"
     assert len(list(migrations.glob(f"*_version_{RELEASE_SERIES.replace('.', '_')}.py"))) == 1
     migrate(f"sqlite:///{tmp_path / 'app.db'}")
     assert version_of(tmp_path / "app.db") == DATA_VERSION

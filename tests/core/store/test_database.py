@@ -15,8 +15,8 @@ from pathlib import Path
 import pytest
 from sqlalchemy import create_engine, inspect, text
 
-from incident_commander.domain.base import IncidentId, JsonObject
-from incident_commander.store import (
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.store import (
     Database,
     DatabaseClosed,
     LedgerKeyUnusable,
@@ -25,11 +25,11 @@ from incident_commander.store import (
     UnsupportedDatabase,
     migrate,
 )
-from incident_commander.store.migrations import downgrade
+from incident_commander.core.store.migrations import downgrade
 
 from .databases import NOON, Home, alert, incident, new_event, opened, url_of
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[3]
 
 
 def write_fifteen_events(home: Home, name: str, all_started: Barrier) -> None:
@@ -212,7 +212,7 @@ def test_the_alembic_command_migrates_what_the_settings_name_and_finds_no_differ
 @pytest.mark.usefixtures("processes")
 def test_a_copy_of_the_package_without_its_checkout_migrates(tmp_path: Path) -> None:
     shutil.copytree(ROOT / "incident_commander", tmp_path / "site" / "incident_commander")
-    code = "import sys; from incident_commander.store import migrate; migrate(sys.argv[1])"
+    code = "import sys; from incident_commander.core.store import migrate; migrate(sys.argv[1])"
     environment = {**os.environ, "PYTHONPATH": str(tmp_path / "site")}
     url = url_of(tmp_path / "app.db")
     done = subprocess.run(

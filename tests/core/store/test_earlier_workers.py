@@ -3,9 +3,9 @@
 import psycopg
 import pytest
 
-from incident_commander.domain.event import NewEvent
-from incident_commander.store import Database
-from incident_commander.store.upkeep.session_lock import SessionLock
+from incident_commander.core.event import NewEvent
+from incident_commander.core.store import Database
+from incident_commander.core.store.upkeep.session_lock import SessionLock
 
 from .databases import alert, incident
 

@@ -2,11 +2,11 @@
 
 import pytest
 
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.execution import Execution, Outcome
-from incident_commander.domain.plan import Action, Receipt
-from incident_commander.domain.provenance import Provenance
-from incident_commander.store import Database
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.execution import Execution, Outcome
+from incident_commander.core.fixes.plan import Action, Receipt
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.store import Database
 
 from .databases import NOON
 

@@ -13,13 +13,13 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from sqlalchemy.exc import DBAPIError
 
-from incident_commander.domain.event import Event
-from incident_commander.store import Database, KeyReused, LedgerBroken, LedgerReport
-from incident_commander.store.chain import GENESIS, chained, event_hash, sealed_text, to_fields
-from incident_commander.store.ledger_key import LedgerKey
-from incident_commander.store.tables import EventRow
+from incident_commander.core.event import Event
+from incident_commander.core.store import Database, KeyReused, LedgerBroken, LedgerReport
+from incident_commander.core.store.chain import GENESIS, chained, event_hash, sealed_text, to_fields
+from incident_commander.core.store.ledger_key import LedgerKey
+from incident_commander.core.store.tables import EventRow
+from tests.postgres import LONG_POSTGRESQL
 
-from ..postgres import LONG_POSTGRESQL
 from .databases import NOON, Home, connected, incident, new_event, opened, sqlite_home, tamper
 
 COLUMNS = tuple(name for name in EventRow.model_fields if name != "sequence")

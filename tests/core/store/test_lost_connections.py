@@ -7,11 +7,11 @@ from sqlalchemy import create_engine, make_url, text
 from sqlalchemy.exc import OperationalError
 
 from incident_commander.bench.chaos.proxy import Proxy
-from incident_commander.response.workflows.engine import _engine_options
-from incident_commander.store.dialect import async_engine, migration_engine, snapshot
-from incident_commander.store.upkeep.outage import is_outage
-from incident_commander.store.upkeep.session_lock import SessionLock
-from incident_commander.store.url import workflow_url
+from incident_commander.core.store.dialect import async_engine, migration_engine, snapshot
+from incident_commander.core.store.upkeep.outage import is_outage
+from incident_commander.core.store.upkeep.session_lock import SessionLock
+from incident_commander.core.store.url import workflow_url
+from incident_commander.incidents.workflows.engine import _engine_options
 
 from .databases import Home, opened
 
@@ -44,7 +44,7 @@ async def test_every_kind_of_connection_has_limits_and_the_url_overrides_them(po
 async def test_a_write_succeeds_after_the_open_connections_vanished(proxied, tmp_path, monkeypatch, acknowledged):
     proxy, url = proxied
     if acknowledged:
-        monkeypatch.setattr("incident_commander.store.answer_limit.PING_SECONDS", 1)
+        monkeypatch.setattr("incident_commander.core.store.answer_limit.PING_SECONDS", 1)
     async with opened(Home(url + ("" if acknowledged else "?tcp_user_timeout=1000"), tmp_path / "key")) as database:
         await database.try_write()
         proxy.drop_connections(acknowledged=acknowledged)
@@ -67,7 +67,7 @@ def test_the_workflow_engine_replaces_a_connection_through_a_proxy_that_hangs(pr
     pool = create_engine(workflow_url(url), pool_pre_ping=True, **_engine_options(url))
     pool.connect().close()
     proxy.drop_connections(acknowledged=True)
-    monkeypatch.setattr("incident_commander.store.answer_limit.ANSWER_SECONDS", 2)
+    monkeypatch.setattr("incident_commander.core.store.answer_limit.ANSWER_SECONDS", 2)
     with pool.connect() as connection:
         assert connection.scalar(text("SELECT 1")) == 1
     pool.dispose()

@@ -1,6 +1,6 @@
 """The values that were masked in an alert are stored with it, and leave the database with its last incident."""
 
-from incident_commander.store.masked_values import PREFIX
+from incident_commander.core.store.masked_values import PREFIX
 
 from .databases import alert, incident
 

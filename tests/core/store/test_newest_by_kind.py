@@ -1,6 +1,6 @@
 """The newest event of each kind, of all incidents or of the real ones of some services."""
 
-from incident_commander.store import Database
+from incident_commander.core.store import Database
 
 from .databases import incident, new_event
 

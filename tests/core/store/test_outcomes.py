@@ -2,9 +2,9 @@
 
 from datetime import timedelta
 
-from incident_commander.domain.base import IncidentId, ServiceName
-from incident_commander.domain.reasoning import Outcome
-from incident_commander.store import Database
+from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.llm.requests import Outcome
+from incident_commander.core.store import Database
 
 from .databases import NOON
 

@@ -5,15 +5,15 @@ from typing import get_args
 
 import pytest
 
-from incident_commander.domain.alert import AlertStatus
-from incident_commander.domain.ballot import Certificate, QuorumRule
-from incident_commander.domain.base import Fingerprint, IncidentId, RunId
-from incident_commander.domain.incident import IncidentStatus
-from incident_commander.domain.plan import Action, Plan
-from incident_commander.domain.ports import UnknownPracticeRun
-from incident_commander.domain.practice import PracticeRun
-from incident_commander.store import ActionKeyReused, AlertCounts, CertificateConflict, Database, EndpointReport
-from incident_commander.store.alerts import MOST_OF_INCIDENT
+from incident_commander.core.alert import AlertStatus
+from incident_commander.core.base import Fingerprint, IncidentId, RunId
+from incident_commander.core.fixes.ballot import Certificate, QuorumRule
+from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.incident import IncidentStatus
+from incident_commander.core.ports import UnknownPracticeRun
+from incident_commander.core.practice import PracticeRun
+from incident_commander.core.store import ActionKeyReused, AlertCounts, CertificateConflict, Database, EndpointReport
+from incident_commander.core.store.repositories.alerts import MOST_OF_INCIDENT
 
 from .databases import NOON, alert, incident, new_event
 

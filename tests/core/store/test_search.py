@@ -8,14 +8,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 from sqlalchemy import Engine, event, select
 
-from incident_commander.response.people.edits import note
-from incident_commander.response.people.requests import NoteAsked
-from incident_commander.store.incident_list import Filters, Moment
-from incident_commander.store.migrations import downgrade, migrate
-from incident_commander.store.search import finding
-from incident_commander.store.search.index import TEXTS
-from incident_commander.store.search.words import indexed, label_word, terms
-from incident_commander.store.upkeep.dump import dump, load
+from incident_commander.core.store.migrations import downgrade, migrate
+from incident_commander.core.store.repositories.incident_list import Filters, Moment
+from incident_commander.core.store.search import finding
+from incident_commander.core.store.search.index import TEXTS
+from incident_commander.core.store.search.words import indexed, label_word, terms
+from incident_commander.core.store.upkeep.dump import dump, load
+from incident_commander.incidents.people.edits import note
+from incident_commander.incidents.people.requests import NoteAsked
 
 from .databases import NOON, Home, alert, connected, incident, opened, url_of
 

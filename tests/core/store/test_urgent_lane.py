@@ -5,10 +5,10 @@ from contextlib import AsyncExitStack
 
 import pytest
 
-from incident_commander.store import Database
-from incident_commander.store.database import READERS
-from incident_commander.store.upkeep import readiness
-from incident_commander.store.write_lock import URGENT_IN_A_ROW, WriteLock
+from incident_commander.core.store import Database
+from incident_commander.core.store.database import READERS
+from incident_commander.core.store.upkeep import readiness
+from incident_commander.core.store.write_lock import URGENT_IN_A_ROW, WriteLock
 
 from .databases import incident
 

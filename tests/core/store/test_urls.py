@@ -5,12 +5,12 @@ from pathlib import Path
 import pytest
 from sqlalchemy import inspect
 
-from incident_commander.store import Database, DatabaseUnusable, SchemaMissing, UnsupportedDatabase, migrate
-from incident_commander.store.migrations import downgrade
-from incident_commander.store.url import application_url, shown_url, workflow_url
+from incident_commander.core.store import Database, DatabaseUnusable, SchemaMissing, UnsupportedDatabase, migrate
+from incident_commander.core.store.migrations import downgrade
+from incident_commander.core.store.url import application_url, shown_url, workflow_url
+from tests.postgres import PostgresServer
+from tests.running import free_port
 
-from ..postgres import PostgresServer
-from ..running import free_port
 from .databases import Home, connected, url_of
 
 

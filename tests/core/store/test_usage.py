@@ -6,10 +6,10 @@ from decimal import Decimal
 import pytest
 from pydantic import ValidationError
 
-from incident_commander.domain.base import IncidentId, RunId
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.usage import Cost, Usage
-from incident_commander.store import Database
+from incident_commander.core.base import IncidentId, RunId
+from incident_commander.core.llm.usage import Cost, Usage
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.store import Database
 
 from .databases import NOON, incident
 

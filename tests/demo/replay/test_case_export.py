@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.replay.case_export import practice_case
+from incident_commander.demo.replay.case_export import practice_case
+from incident_commander.fixes.agents.diagnosis import diagnose
 from incident_commander.telemetry.case_folder import write_case
-from incident_commander.views.case_report import diagnose_folder
+from incident_commander.web.views.terminal.case_report import diagnose_folder
 
 
 @pytest.mark.parametrize(("scenario", "seed"), [("storage_failure", 1), ("security_breach", 1)])

@@ -5,12 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.telemetry import Gap, LogRecord
-from incident_commander.replay.case_secrets import without_any_secret
+from incident_commander.core.telemetry import Gap, LogRecord
+from incident_commander.incidents.export.case_secrets import without_any_secret
 from incident_commander.telemetry.case_folder import write_case
-
-from ..telemetry.case_folder.test_reading import ORDERS, live_case
-from ..telemetry.case_folder.test_writing import assert_same
+from tests.telemetry.case_folder.test_reading import ORDERS, live_case
+from tests.telemetry.case_folder.test_writing import assert_same
 
 SECRET = "s3cr3tV4lue9xyz"
 

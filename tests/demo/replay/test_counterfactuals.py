@@ -4,10 +4,9 @@ from collections.abc import AsyncIterator
 
 import pytest
 
-from incident_commander.consensus.faults import FAULT_KINDS
-from incident_commander.domain.ballot import VOTERS, Voter
-from incident_commander.domain.fault import VoterFault
-from incident_commander.replay.counterfactuals import (
+from incident_commander.core.fixes.ballot import VOTERS, Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.demo.replay.counterfactuals import (
     Counterfactuals,
     Question,
     TookTooLong,
@@ -15,11 +14,12 @@ from incident_commander.replay.counterfactuals import (
     answer,
     subject_of,
 )
-from incident_commander.replay.rebuilding import Withheld
-from incident_commander.replay.recording import Recording
-from incident_commander.replay.vote_again import NotReplayable
-from incident_commander.replay.what_if import WhatIf
-from tests.ui.recorded import kept
+from incident_commander.demo.replay.rebuilding import Withheld
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.demo.replay.vote_again import NotReplayable
+from incident_commander.demo.replay.what_if import WhatIf
+from incident_commander.fixes.consensus.faults import FAULT_KINDS
+from tests.web.ui.recorded import kept
 
 pytestmark = pytest.mark.usefixtures("long_computation")
 

@@ -4,14 +4,13 @@ from datetime import datetime
 
 import pytest
 
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import FaultKind
-from incident_commander.replay.rebuilding import RebuiltIncident, VisibleState, Withheld, observe_run, rebuild
-from incident_commander.response.alert_signals import alert_signals, firing_at
-from incident_commander.sandbox.alarm_signals import PracticeRules
-
-from ..real_run import SCENARIO, SEED, RealRun
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.demo.replay.rebuilding import RebuiltIncident, VisibleState, Withheld, observe_run, rebuild
+from incident_commander.demo.simulator.alarm_signals import PracticeRules
+from incident_commander.incidents.collecting.alert_signals import alert_signals, firing_at
+from tests.real_run import SCENARIO, SEED, RealRun
 
 
 @pytest.fixture(scope="module")

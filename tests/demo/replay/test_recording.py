@@ -8,11 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.business.cost import total_usd
-from incident_commander.consensus.certificate import verify_certificate
-from incident_commander.domain.base import JsonObject
-from incident_commander.replay.metric_traces import MOST_TRACES
-from incident_commander.replay.recording import (
+from incident_commander.core.base import JsonObject
+from incident_commander.demo.replay.metric_traces import MOST_TRACES
+from incident_commander.demo.replay.recording import (
     MAX_RECORDING_BYTES,
     RECORDING_FORMAT,
     Recording,
@@ -21,9 +19,10 @@ from incident_commander.replay.recording import (
     read_recording,
     write_recording,
 )
-from incident_commander.sandbox import load_assumptions, load_scenarios
-
-from ..real_run import RealRun
+from incident_commander.demo.simulator import load_assumptions, load_scenarios
+from incident_commander.fixes.consensus.certificate import verify_certificate
+from incident_commander.incidents.impact.cost import total_usd
+from tests.real_run import RealRun
 
 
 @pytest.fixture

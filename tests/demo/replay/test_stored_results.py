@@ -9,17 +9,16 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.analysis.learning.calibration_report import CalibrationReport, load_report
-from incident_commander.bench import calibration
-from incident_commander.bench.diagnoses import diagnose_world, diagnose_worlds
 from incident_commander.bench.practice import practising, watch_one
-from incident_commander.cli.recordings import chosen_recordings
-from incident_commander.replay.case_results import RESULTS_FILE, CaseResults, ending_of, figures_of
-from incident_commander.sandbox.scenarios import load_scenarios
-
-from ..forked import run_command
-from ..loopback.account import stand_in_recordings
-from ..running import PUBLIC_DATA, REPOSITORY
+from incident_commander.bench.quality import calibration
+from incident_commander.bench.quality.diagnoses import diagnose_world, diagnose_worlds
+from incident_commander.demo.replay.case_results import RESULTS_FILE, CaseResults, ending_of, figures_of
+from incident_commander.demo.simulator.scenarios import load_scenarios
+from incident_commander.diagnosis.learning.calibration_report import CalibrationReport, load_report
+from incident_commander.server.cli.demo.recordings import chosen_recordings
+from tests.forked import run_command
+from tests.loopback.account import stand_in_recordings
+from tests.running import PUBLIC_DATA, REPOSITORY
 
 pytestmark = pytest.mark.usefixtures("long_computation")
 

@@ -5,14 +5,13 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.domain.ballot import VOTERS
-from incident_commander.domain.base import Digest
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.replay.rebuilding import Withheld
-from incident_commander.replay.vote_again import NotReplayable, Subject, replay, single_faults, what_flips
-from incident_commander.replay.what_if import Replay, WhatIf
-
-from ..real_run import RealRun
+from incident_commander.core.base import Digest
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.core.record import IncidentRecord
+from incident_commander.demo.replay.rebuilding import Withheld
+from incident_commander.demo.replay.vote_again import NotReplayable, Subject, replay, single_faults, what_flips
+from incident_commander.demo.replay.what_if import Replay, WhatIf
+from tests.real_run import RealRun
 
 
 @pytest.fixture(scope="module")

@@ -4,13 +4,13 @@ from itertools import combinations
 
 import pytest
 
-from incident_commander.consensus.certificate import verify_certificate
-from incident_commander.consensus.faults import FAULT_KINDS
-from incident_commander.consensus.rule import rule
-from incident_commander.domain.ballot import VOTERS, Voter
-from incident_commander.domain.fault import VoterFault
-from incident_commander.replay.rebuilding import observe_run, rebuild
-from incident_commander.replay.voting import VoteReplay
+from incident_commander.core.fixes.ballot import VOTERS, Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.demo.replay.rebuilding import observe_run, rebuild
+from incident_commander.demo.replay.voting import VoteReplay
+from incident_commander.fixes.consensus.certificate import verify_certificate
+from incident_commander.fixes.consensus.faults import FAULT_KINDS
+from incident_commander.fixes.consensus.rule import rule
 
 pytestmark = pytest.mark.usefixtures("long_computation")
 

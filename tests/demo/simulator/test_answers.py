@@ -4,16 +4,16 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import Prediction
-from incident_commander.domain.plan import Action
-from incident_commander.sandbox import Received, assume, courses, hindsight_of, load_assumptions, outcome_of
-from incident_commander.sandbox.answers import answer, answer_on, finish
-from incident_commander.sandbox.courses import Escalation, cost_usd, untouched_crosses
-from incident_commander.sandbox.courses import untouched as baseline_courses
-from incident_commander.sandbox.hindsight import Hindsight
-from incident_commander.sandbox.scenarios import is_calm, load_scenarios
-from tests.sandbox.worlds import build_world
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Prediction
+from incident_commander.core.fixes.plan import Action
+from incident_commander.demo.simulator import Received, assume, courses, hindsight_of, load_assumptions, outcome_of
+from incident_commander.demo.simulator.hindsight.answers import answer, answer_on, finish
+from incident_commander.demo.simulator.hindsight.courses import Escalation, cost_usd, untouched_crosses
+from incident_commander.demo.simulator.hindsight.courses import untouched as baseline_courses
+from incident_commander.demo.simulator.hindsight.results import Hindsight
+from incident_commander.demo.simulator.scenarios import is_calm, load_scenarios
+from tests.demo.simulator.worlds import build_world
 
 pytestmark = pytest.mark.usefixtures("long_computation")
 

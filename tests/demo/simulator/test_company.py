@@ -8,16 +8,16 @@ from types import FunctionType, MethodType
 
 import pytest
 
-from incident_commander.domain.base import JsonObject, RunId, ServiceName
-from incident_commander.domain.plan import Action
-from incident_commander.domain.ports import ActionFailed, Environment, UnknownPracticeRun
-from incident_commander.domain.practice import PracticeRun, TrueCause
-from incident_commander.domain.telemetry import Window
-from incident_commander.sandbox import PracticeCompany
-from incident_commander.sandbox.forces import Force
-from incident_commander.sandbox.scenarios import Episode, Scenario, Variant
-from incident_commander.sandbox.simulation_requests import EnvironmentClosed
-from incident_commander.sandbox.world import World
+from incident_commander.core.base import JsonObject, RunId, ServiceName
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.ports import ActionFailed, Environment, UnknownPracticeRun
+from incident_commander.core.practice import PracticeRun, TrueCause
+from incident_commander.core.telemetry import Window
+from incident_commander.demo.simulator import PracticeCompany
+from incident_commander.demo.simulator.forces import Force
+from incident_commander.demo.simulator.scenarios import Episode, Scenario, Variant
+from incident_commander.demo.simulator.simulation_requests import EnvironmentClosed
+from incident_commander.demo.simulator.world import World
 
 from .worlds import Office, office
 
@@ -249,7 +249,7 @@ async def test_an_invalid_start_lists_the_valid_choices(
 
 
 async def test_undelivered_alerts_are_sent_with_the_next_scrape(place: Office, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("incident_commander.sandbox.simulation_server._POST_PAUSE_SECONDS", 0)
+    monkeypatch.setattr("incident_commander.demo.simulator.simulation_server._POST_PAUSE_SECONDS", 0)
     place.refuse = 6
     company = place.company()
     run = await alerted(company)
@@ -344,7 +344,7 @@ async def test_computing_never_holds_up_the_event_loop_for_long(place: Office) -
 async def test_only_the_most_recently_read_finished_runs_stay_in_memory(
     place: Office, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("incident_commander.sandbox.company.ENDED_IN_MEMORY", 1)
+    monkeypatch.setattr("incident_commander.demo.simulator.company.ENDED_IN_MEMORY", 1)
     company = place.company()
     runs = [await company.start("database_cascade", seed) for seed in (3, 4)]
     await company.reset()

@@ -5,12 +5,12 @@ from pathlib import Path
 import pytest
 from pydantic import ValidationError
 
-from incident_commander.domain.incident import STAGES
-from incident_commander.sandbox.alarms import load_rules
-from incident_commander.sandbox.archive import COLUMN
-from incident_commander.sandbox.assumptions import ASSUMPTIONS_FILE, Assumptions, assume, load_assumptions
-from incident_commander.sandbox.scenarios import Scenario, load_scenarios
-from incident_commander.sandbox.topology import COMPANY_FILE, load_company
+from incident_commander.core.incident import STAGES
+from incident_commander.demo.simulator.alarms import load_rules
+from incident_commander.demo.simulator.archive import COLUMN
+from incident_commander.demo.simulator.assumptions import ASSUMPTIONS_FILE, Assumptions, assume, load_assumptions
+from incident_commander.demo.simulator.scenarios import Scenario, load_scenarios
+from incident_commander.demo.simulator.topology import COMPANY_FILE, load_company
 
 
 def test_every_assumption_names_a_document_or_says_that_there_is_none() -> None:

@@ -4,8 +4,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from incident_commander.sandbox import hindsight_cache, hindsight_of
-from incident_commander.sandbox.assumptions import load_assumptions
+from incident_commander.demo.simulator import hindsight_of
+from incident_commander.demo.simulator.assumptions import load_assumptions
+from incident_commander.demo.simulator.hindsight import cache as hindsight_cache
 
 
 @pytest.mark.usefixtures("long_computation")

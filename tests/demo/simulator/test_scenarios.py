@@ -3,12 +3,12 @@
 import numpy as np
 import pytest
 
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import FloatArray
-from incident_commander.sandbox.answers import Course, finish
-from incident_commander.sandbox.scenarios import Episode, draw, is_calm, load_scenarios, scenario_named
-from incident_commander.sandbox.topology import load_company
-from incident_commander.sandbox.world import DAY_SECONDS, HISTORY_SECONDS
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.demo.simulator.hindsight.answers import Course, finish
+from incident_commander.demo.simulator.scenarios import Episode, draw, is_calm, load_scenarios, scenario_named
+from incident_commander.demo.simulator.topology import load_company
+from incident_commander.demo.simulator.world import DAY_SECONDS, HISTORY_SECONDS
 
 NAMES = [scenario.name for scenario in load_scenarios()]
 SEEDS = range(20)

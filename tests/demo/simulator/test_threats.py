@@ -6,15 +6,15 @@ from typing import get_args
 import numpy as np
 import pytest
 
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import FaultKind
-from incident_commander.domain.plan import Action, ActionName
-from incident_commander.domain.telemetry import Window
-from incident_commander.sandbox import hindsight_of
-from incident_commander.sandbox.answers import Course, finish, up_to_decision
-from incident_commander.sandbox.rehearsal import observe
-from incident_commander.sandbox.scenarios import Episode, draw, scenario_named
-from incident_commander.sandbox.topology import load_company
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.core.telemetry import Window
+from incident_commander.demo.simulator import hindsight_of
+from incident_commander.demo.simulator.hindsight.answers import Course, finish, up_to_decision
+from incident_commander.demo.simulator.hindsight.rehearsal import observe
+from incident_commander.demo.simulator.scenarios import Episode, draw, scenario_named
+from incident_commander.demo.simulator.topology import load_company
 
 COMPANY = load_company()
 LATER_SECONDS = 900.0

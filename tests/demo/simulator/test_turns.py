@@ -2,7 +2,7 @@
 
 import asyncio
 
-from incident_commander.sandbox.clock import give_way
+from incident_commander.demo.simulator.clock import give_way
 
 
 async def test_other_work_runs_between_any_two_steps_of_twenty_simulations():

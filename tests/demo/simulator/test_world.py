@@ -8,15 +8,15 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.plan import Action, ActionName, Argument
-from incident_commander.domain.telemetry import Observations, Window
-from incident_commander.sandbox.rehearsal import observe
-from incident_commander.sandbox.remedies import Impossible
-from incident_commander.sandbox.scenarios import load_scenarios
-from incident_commander.sandbox.volumes import LARGEST_VOLUME
-from incident_commander.sandbox.world import World
-from tests.sandbox.worlds import build_world
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.plan import Action, ActionName, Argument
+from incident_commander.core.telemetry import Observations, Window
+from incident_commander.demo.simulator.hindsight.rehearsal import observe
+from incident_commander.demo.simulator.remedies import Impossible
+from incident_commander.demo.simulator.scenarios import load_scenarios
+from incident_commander.demo.simulator.volumes import LARGEST_VOLUME
+from incident_commander.demo.simulator.world import World
+from tests.demo.simulator.worlds import build_world
 
 NAMES = [scenario.name for scenario in load_scenarios()]
 

@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-from incident_commander.actions.policy_file import load_policy
-from incident_commander.domain.base import JsonObject
-from incident_commander.domain.findings import Prediction
-from incident_commander.sandbox import (
+from incident_commander.core.base import JsonObject
+from incident_commander.core.diagnosis.findings import Prediction
+from incident_commander.core.store import Database
+from incident_commander.demo.simulator import (
     POLICY_FILE,
     Assumptions,
     Hindsight,
@@ -19,12 +19,12 @@ from incident_commander.sandbox import (
     RunOutcome,
     outcome_of,
 )
-from incident_commander.sandbox.courses import Escalation
-from incident_commander.sandbox.scenarios import draw, scenario_named
-from incident_commander.sandbox.topology import load_company
-from incident_commander.sandbox.world import World
-from incident_commander.store import Database
-from tests.store.databases import migrate_from_template
+from incident_commander.demo.simulator.hindsight.courses import Escalation
+from incident_commander.demo.simulator.scenarios import draw, scenario_named
+from incident_commander.demo.simulator.topology import load_company
+from incident_commander.demo.simulator.world import World
+from incident_commander.fixes.policy.policy_file import load_policy
+from tests.core.store.databases import migrate_from_template
 
 
 @dataclass(slots=True)

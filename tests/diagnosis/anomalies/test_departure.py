@@ -4,8 +4,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.extra.numpy import arrays
 
-from incident_commander.analysis.anomalies.departure import departure_of
-from incident_commander.domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.anomalies.departure import departure_of
 
 from ..series import noise
 

@@ -4,9 +4,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.extra import numpy as arrays
 
-from incident_commander.analysis.anomalies.deviations import clean, deviations_in
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import FloatArray, MetricSeries
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import FloatArray, MetricSeries
+from incident_commander.diagnosis.anomalies.deviations import clean, deviations_in
 
 from ..series import STEP, clock, deviation_of, level, noise, series, step
 

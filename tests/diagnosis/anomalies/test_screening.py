@@ -5,12 +5,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.anomalies.deviations import MIN_SCORE, deviation_of_each, deviations_in
-from incident_commander.analysis.anomalies.medians import running_median
-from incident_commander.analysis.anomalies.references import BoolArray
-from incident_commander.analysis.anomalies.screening import THRESHOLD, screen
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import FloatArray, MetricSeries
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import FloatArray, MetricSeries
+from incident_commander.diagnosis.anomalies.deviations import MIN_SCORE, deviation_of_each, deviations_in
+from incident_commander.diagnosis.anomalies.medians import running_median
+from incident_commander.diagnosis.anomalies.references import BoolArray
+from incident_commander.diagnosis.anomalies.screening import THRESHOLD, screen
 
 from ..series import clock, deviation_of, level, series
 

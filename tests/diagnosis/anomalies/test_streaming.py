@@ -10,10 +10,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.extra import numpy as arrays
 
-from incident_commander.analysis.anomalies import streaming
-from incident_commander.analysis.anomalies.screening import THRESHOLD, screen
-from incident_commander.analysis.anomalies.streaming import ALARM_SCORE, StreamingDetector
-from incident_commander.domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.anomalies import streaming
+from incident_commander.diagnosis.anomalies.screening import THRESHOLD, screen
+from incident_commander.diagnosis.anomalies.streaming import ALARM_SCORE, StreamingDetector
 
 STEP_SECONDS = 300.0
 DAY_ROWS = 288

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 
 import numpy as np
 
-from incident_commander.domain.telemetry import (
+from incident_commander.core.telemetry import (
     Change,
     MetricSeries,
     Observations,

@@ -4,11 +4,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.changes.effect_kinds import EffectKind
-from incident_commander.analysis.changes.effects import effects_of, flags_read
-from incident_commander.domain.account import ApiCall, Edit
-from incident_commander.domain.api_calls import summary_of
-from incident_commander.domain.telemetry import Change
+from incident_commander.core.aws.account import ApiCall, Edit
+from incident_commander.core.aws.api_calls import summary_of
+from incident_commander.core.telemetry import Change
+from incident_commander.diagnosis.changes.effect_kinds import EffectKind
+from incident_commander.diagnosis.changes.effects import effects_of, flags_read
 
 
 def commit(diff: str, *files: str, message: str = "change") -> Change:

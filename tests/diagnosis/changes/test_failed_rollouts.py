@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta
 import numpy as np
 import pytest
 
-from incident_commander.analysis.root_cause import rank_causes
-from incident_commander.domain.telemetry import Change, MetricSeries, Observations, Topology, Window
+from incident_commander.core.telemetry import Change, MetricSeries, Observations, Topology, Window
+from incident_commander.diagnosis.root_cause import rank_causes
 
 BEGAN = datetime(2026, 3, 2, 12, tzinfo=UTC)
 WINDOW = Window(start=BEGAN - timedelta(hours=1), end=BEGAN + timedelta(minutes=15))

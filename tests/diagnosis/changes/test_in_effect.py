@@ -2,9 +2,9 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.analysis.changes.in_effect import changes_in_effect, named_in_path
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import Change, ChangeKind
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change, ChangeKind
+from incident_commander.diagnosis.changes.in_effect import changes_in_effect, named_in_path
 
 START = datetime(2026, 3, 2, 9, 0, tzinfo=UTC)
 NAMES = frozenset(map(ServiceName, ("paymentservice", "productcatalogservice", "cartservice", "logging-agent")))

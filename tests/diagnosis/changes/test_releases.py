@@ -5,13 +5,13 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents import communication, detection, diagnosis, prediction, resolution
-from incident_commander.analysis.changes.releases.cohorts import unreported_releases
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.telemetry import Observations
-from tests.agents.cases import case_of
-from tests.analysis.changes.rolling_shop import ALERT, shop
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.telemetry import Observations
+from incident_commander.diagnosis.changes.releases.cohorts import unreported_releases
+from incident_commander.fixes.agents import communication, detection, diagnosis, prediction, resolution
+from incident_commander.fixes.catalogue import load_catalogue
+from tests.diagnosis.changes.rolling_shop import ALERT, shop
+from tests.fixes.agents.cases import case_of
 
 RELEASES = {"offers": 1.2, "orders": 2.5, "cart": 2.9, "mail": 3.4, "search": 4.1}
 

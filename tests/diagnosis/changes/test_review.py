@@ -4,14 +4,14 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.analysis.call_graph import call_graph
-from incident_commander.analysis.changes.effect_kinds import Effect
-from incident_commander.analysis.changes.in_effect import ChangeInEffect
-from incident_commander.analysis.changes.matching import match_symptoms
-from incident_commander.analysis.changes.problem import Problem
-from incident_commander.analysis.changes.review import review_changes
-from incident_commander.analysis.observations import Observation
-from incident_commander.domain.telemetry import Change, Observations, Topology, Window
+from incident_commander.core.telemetry import Change, Observations, Topology, Window
+from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.changes.effect_kinds import Effect
+from incident_commander.diagnosis.changes.in_effect import ChangeInEffect
+from incident_commander.diagnosis.changes.matching import match_symptoms
+from incident_commander.diagnosis.changes.problem import Problem
+from incident_commander.diagnosis.changes.review import review_changes
+from incident_commander.diagnosis.observations import Observation
 
 BEGAN = datetime(2026, 3, 2, 12, tzinfo=UTC)
 WINDOW = Window(start=BEGAN - timedelta(hours=1), end=BEGAN + timedelta(minutes=15))

@@ -2,9 +2,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.analysis.changes.amounts import amount_of
-from incident_commander.analysis.changes.diffs import read_diff
-from incident_commander.analysis.changes.settings import Setting, option_changed, settings_in, words_of
+from incident_commander.diagnosis.changes.amounts import amount_of
+from incident_commander.diagnosis.changes.diffs import read_diff
+from incident_commander.diagnosis.changes.settings import Setting, option_changed, settings_in, words_of
 
 
 def changed(old: str, new: str, path: str = "services/shop/config.yaml", above: str = "") -> Setting:

@@ -5,8 +5,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.forecast.burn_rate import PAIRS, BurnRate, Objective, burn_rate
-from incident_commander.domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.forecast.burn_rate import PAIRS, BurnRate, Objective, burn_rate
 
 from ..series import EPOCH
 

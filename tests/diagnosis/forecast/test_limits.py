@@ -5,8 +5,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.forecast.limits import Forecast, time_to_limit
-from incident_commander.domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.forecast.limits import Forecast, time_to_limit
 
 from ..series import STEP, clock, noise
 

@@ -2,15 +2,15 @@
 
 import pytest
 
-from incident_commander.analysis.learning.fitting import Example
-from incident_commander.analysis.learning.local_weights import (
+from incident_commander.diagnosis.learning.fitting import Example
+from incident_commander.diagnosis.learning.local_weights import (
     MAX_ROWS,
     MAX_RULES,
     learn_weights,
     likeliest_rows,
     taught_rules,
 )
-from incident_commander.analysis.root_cause.evidence import Row
+from incident_commander.diagnosis.root_cause.evidence import Row
 
 START = {"busy": 2.0, "errors": 1.0, "calm": -1.0, "unseen": 1.0}
 ROWS = (

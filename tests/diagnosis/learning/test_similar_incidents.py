@@ -3,8 +3,8 @@
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.learning.similar_incidents import CAP, LIMIT, MIN_SIMILARITY, recall, similar
-from incident_commander.domain.memory import NOTHING_RECALLED, Cause, Memory, Proof, Recalled
+from incident_commander.core.diagnosis.memory import NOTHING_RECALLED, Cause, Memory, Proof, Recalled
+from incident_commander.diagnosis.learning.similar_incidents import CAP, LIMIT, MIN_SIMILARITY, recall, similar
 
 from ..memories import LEAK, LOOKS, OVERLOAD, RESTART, remembered, told
 

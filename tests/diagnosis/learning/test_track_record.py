@@ -4,8 +4,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.learning.track_record import calibration, patterns, reliabilities
-from incident_commander.domain.memory import Memory, Proof, RememberedVote
+from incident_commander.core.diagnosis.memory import Memory, Proof, RememberedVote
+from incident_commander.diagnosis.learning.track_record import calibration, patterns, reliabilities
 
 from ..memories import LEAK, OVERLOAD, RESTART, remembered, told
 

@@ -7,9 +7,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.analysis.logs.audit_trail import audit_lines, bare_names, strange_calls
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import LogRecord
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.diagnosis.logs.audit_trail import audit_lines, bare_names, strange_calls
 
 from ..root_cause.test_ranking import N, at, observe
 

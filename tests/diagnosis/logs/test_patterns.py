@@ -3,9 +3,9 @@ from datetime import timedelta
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.logs.patterns import compared_patterns, rising_patterns
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import LogRecord
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.diagnosis.logs.patterns import compared_patterns, rising_patterns
 
 from ..series import EPOCH
 

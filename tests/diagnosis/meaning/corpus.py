@@ -1,6 +1,6 @@
 """Our recordings of the `/metrics` output of real programs, and the score of the grammar on those it has not seen.
 
-`python -m tests.analysis.meaning.corpus` prints that score. `unseen.tar.xz` has 200 model-labelled series in
+`python -m tests.diagnosis.meaning.corpus` prints that score. `unseen.tar.xz` has 200 model-labelled series in
 `labels.csv`. Do not read them while you work on the grammar, or the score stops meaning anything.
 """
 

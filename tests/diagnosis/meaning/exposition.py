@@ -4,7 +4,7 @@ import json
 import re
 from dataclasses import dataclass
 
-from incident_commander.analysis.meaning import Measure, measure_of
+from incident_commander.diagnosis.meaning import Measure, measure_of
 
 _SAMPLE = re.compile(r"([a-zA-Z_:][\w:]*)(?:\{(.*)\})?(?: .*)?")
 _LABEL = re.compile(r'(\w+)=("(?:[^"\\]|\\.)*")')

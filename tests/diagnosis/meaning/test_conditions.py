@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.analysis.meaning.conditions import condition_of, measure_of_bare_name, statistic_of
+from incident_commander.diagnosis.meaning.conditions import condition_of, measure_of_bare_name, statistic_of
 
 EXPECTED = {
     ("credits", "lowest"): "BurstCreditBalance CPUCreditBalance EBSIOBalance%",

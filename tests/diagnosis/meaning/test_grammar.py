@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.meaning import measure_of, pairs_among
+from incident_commander.diagnosis.meaning import measure_of, pairs_among
 
 from .corpus import expositions
 

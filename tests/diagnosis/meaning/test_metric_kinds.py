@@ -1,9 +1,9 @@
 import pytest
 
-from incident_commander.analysis.meaning import measure_of
-from incident_commander.analysis.meaning.lexicon import grammar
-from incident_commander.analysis.meaning.metric_kinds import meaning_of
-from incident_commander.analysis.meaning.topics import topics
+from incident_commander.diagnosis.meaning import measure_of
+from incident_commander.diagnosis.meaning.lexicon import grammar
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.meaning.topics import topics
 
 from .corpus import expositions
 

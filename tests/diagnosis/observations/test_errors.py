@@ -2,8 +2,8 @@
 
 import pytest
 
-from incident_commander.analysis.meaning.errors import parse_error
-from incident_commander.analysis.observations import has_requirements
+from incident_commander.diagnosis.meaning.errors import parse_error
+from incident_commander.diagnosis.observations import has_requirements
 
 
 @pytest.mark.parametrize(

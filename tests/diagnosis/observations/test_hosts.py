@@ -5,11 +5,9 @@ from datetime import UTC, datetime, timedelta
 import numpy as np
 import pytest
 
-from incident_commander.analysis.observations.hosts.diffs import changed_settings
-from incident_commander.analysis.root_cause.pipeline import analyse
-from incident_commander.domain.findings import Cure
-from incident_commander.domain.hosts import HostReport, HostState
-from incident_commander.domain.telemetry import (
+from incident_commander.core.diagnosis.findings import Cure
+from incident_commander.core.hosts import HostReport, HostState
+from incident_commander.core.telemetry import (
     AlertSignal,
     LogRecord,
     Machine,
@@ -19,6 +17,8 @@ from incident_commander.domain.telemetry import (
     Topology,
     Window,
 )
+from incident_commander.diagnosis.root_cause.pipeline import analyse
+from incident_commander.platforms.hosts.defects.diffs import changed_settings
 
 ALERT = datetime(2026, 3, 2, 12, 4, tzinfo=UTC)
 NOW = ALERT + timedelta(seconds=30)

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 import incident_commander
-from incident_commander.analysis.meaning import observation_kinds as kinds_module
-from incident_commander.analysis.root_cause.reading import IncidentReading
-from incident_commander.domain.telemetry import Topology
+from incident_commander.core.telemetry import Topology
+from incident_commander.diagnosis.meaning import observation_kinds as kinds_module
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
 
 from .test_walk import FAILING, moved
 

@@ -5,11 +5,11 @@ from datetime import UTC, datetime, timedelta
 import numpy as np
 import pytest
 
-from incident_commander.analysis.root_cause.pipeline import analyse
-from incident_commander.domain.cloudwatch_names import help_text
-from incident_commander.domain.telemetry import AlertSignal, MetricSeries, Observations, Window
-from incident_commander.telemetry.aws.readings import as_words
-from incident_commander.telemetry.aws.statistics import definition_for
+from incident_commander.core.aws.cloudwatch_names import help_text
+from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations, Window
+from incident_commander.diagnosis.root_cause.pipeline import analyse
+from incident_commander.platforms.aws.telemetry.metrics.readings import as_words
+from incident_commander.platforms.aws.telemetry.metrics.statistics import definition_for
 
 FIRED = datetime(2026, 3, 4, 12, tzinfo=UTC)
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.domain.telemetry import AlertSignal
+from incident_commander.core.telemetry import AlertSignal
 
 from .test_walk import ALERTED, FAILING, found, logged, moved
 

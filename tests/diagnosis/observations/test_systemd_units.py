@@ -3,9 +3,9 @@
 import numpy as np
 import pytest
 
-from incident_commander.analysis.root_cause.pipeline import analyse
-from incident_commander.analysis.root_cause.reading import IncidentReading
-from incident_commander.domain.telemetry import AlertSignal, MetricSeries, Observations, Window
+from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations, Window
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+from incident_commander.diagnosis.root_cause.pipeline import analyse
 
 from .test_hosts import ALERT, NOW, TOPOLOGY, at
 

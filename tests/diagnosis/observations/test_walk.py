@@ -6,10 +6,10 @@ from datetime import timedelta
 import numpy as np
 import pytest
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.agents.earlier_cause import keeps_earlier_cause
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.telemetry import LogRecord, MetricSeries, Observations, Service, Topology, Window
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.telemetry import LogRecord, MetricSeries, Observations, Service, Topology, Window
+from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.agents.earlier_cause import keeps_earlier_cause
 
 from ..series import EPOCH
 

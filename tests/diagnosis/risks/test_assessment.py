@@ -4,10 +4,10 @@ from datetime import UTC, datetime, timedelta
 import numpy as np
 import pytest
 
-from incident_commander.analysis.risks import assess, has_crossed, headline, is_clear, risk_of_defect
-from incident_commander.domain.findings import Defect
-from incident_commander.domain.risk import Capacity
-from incident_commander.domain.telemetry import Change, MetricSeries
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.diagnosis.risk import Capacity
+from incident_commander.core.telemetry import Change, MetricSeries
+from incident_commander.diagnosis.risks import assess, has_crossed, headline, is_clear, risk_of_defect
 
 NOW = datetime(2026, 3, 6, 12, tzinfo=UTC)
 HOURS = np.arange(337.0)

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from incident_commander.analysis.risks import assess, headroom
+from incident_commander.diagnosis.risks import assess, headroom
 
 from .test_assessment import HOURS, NOW, capacity, hours_left
 

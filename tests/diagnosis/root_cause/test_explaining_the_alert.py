@@ -5,11 +5,11 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.analysis.root_cause.alerts import read_alert
-from incident_commander.analysis.root_cause.pipeline import analyse
-from incident_commander.analysis.root_cause.ranking import Adjustments
-from incident_commander.domain.telemetry import AlertSignal, LogRecord, Service
+from incident_commander.core.telemetry import AlertSignal, LogRecord, Service
+from incident_commander.diagnosis.root_cause.alerts import read_alert
+from incident_commander.diagnosis.root_cause.pipeline import analyse
+from incident_commander.diagnosis.root_cause.ranking import Adjustments
+from incident_commander.fixes.agents.diagnosis import diagnose
 
 from ..series import EPOCH, level, series, step
 from .test_ranking import CALLS, N, at, deploy, observe

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from incident_commander.domain.telemetry import Service, Topology
+from incident_commander.core.telemetry import Service, Topology
 from incident_commander.telemetry.topology.merging import merged_topology
 
 from ..observations.test_walk import DISCOVERED, FAILING, POOL_FULL, STATED, found, logged, moved

@@ -5,13 +5,13 @@ from datetime import timedelta
 import numpy as np
 import pytest
 
-from incident_commander.analysis.clues import Lead
-from incident_commander.analysis.root_cause import rank_causes
-from incident_commander.analysis.root_cause.leads import leads_in
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import Impact
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.telemetry import Change, FloatArray, LogRecord, MetricSeries, Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Impact
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import Change, FloatArray, LogRecord, MetricSeries, Observations
+from incident_commander.diagnosis.clues import Lead
+from incident_commander.diagnosis.root_cause import rank_causes
+from incident_commander.diagnosis.root_cause.leads import leads_in
 
 from ..series import level, series, step
 from .test_ranking import N, at, leading, observe

@@ -5,9 +5,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.root_cause.origin.excess_errors import CallMetrics, Harm
-from incident_commander.analysis.root_cause.origin.localisation import Localisation, localise
-from incident_commander.domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.root_cause.origin.excess_errors import CallMetrics, Harm
+from incident_commander.diagnosis.root_cause.origin.localisation import Localisation, localise
 
 from ..series import noise
 

@@ -4,13 +4,13 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.analysis.call_graph import call_graph
-from incident_commander.analysis.root_cause.reading import IncidentReading
-from incident_commander.domain.telemetry import Observations, Service, Topology
-from incident_commander.reasoning.investigation.overview import _components
+from incident_commander.core.telemetry import Observations, Service, Topology
+from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+from incident_commander.llm.investigation.briefing.overview import _components
 from incident_commander.telemetry.topology.logged_calls import with_logged_calls
+from tests.fixes.agents.shop import CHECKOUT, DATABASE, Shop, errors
 
-from ...agents.shop import CHECKOUT, DATABASE, Shop, errors
 from ..observations.test_walk import FAILING, found, logged, moved
 
 KINDS = {"console": "edge", "quota": "api", "news": "edge", "feed": "api"}

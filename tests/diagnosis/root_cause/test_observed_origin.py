@@ -1,10 +1,10 @@
 import numpy as np
 import pytest
 
-from incident_commander.analysis.call_graph import CallGraph
-from incident_commander.analysis.root_cause.origin.observed_origin import observed_origin
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import FloatArray, MetricSeries
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import FloatArray, MetricSeries
+from incident_commander.diagnosis.call_graph import CallGraph
+from incident_commander.diagnosis.root_cause.origin.observed_origin import observed_origin
 
 from ..series import EPOCH, STEP, level, series
 

@@ -5,11 +5,11 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.analysis.root_cause.pipeline import analyse
-from incident_commander.analysis.root_cause.reading import IncidentReading
-from incident_commander.analysis.root_cause.requirements import has_evidence_for
-from incident_commander.domain.telemetry import AlertSignal, Inference, LogRecord, Machine, Service, Topology
+from incident_commander.core.telemetry import AlertSignal, Inference, LogRecord, Machine, Service, Topology
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+from incident_commander.diagnosis.root_cause.pipeline import analyse
+from incident_commander.diagnosis.root_cause.requirements import has_evidence_for
+from incident_commander.fixes.agents.diagnosis import diagnose
 
 from ..observations.test_walk import ALERTED, DISCOVERED, FAILING, STATED, found, logged, moved
 

@@ -6,11 +6,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.root_cause import Ranking, rank_causes
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import Impact
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.telemetry import (
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Impact
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import (
     Change,
     LogRecord,
     MetricSeries,
@@ -19,6 +18,7 @@ from incident_commander.domain.telemetry import (
     Topology,
     Window,
 )
+from incident_commander.diagnosis.root_cause import Ranking, rank_causes
 
 from ..series import EPOCH, STEP, level, series, step
 

@@ -1,8 +1,8 @@
 """Where the trouble of the alerting service begins, as one clue beside the others: metrics and the calls alone."""
 
-from incident_commander.analysis.root_cause import Ranking, rank_causes
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import MetricSeries
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import MetricSeries
+from incident_commander.diagnosis.root_cause import Ranking, rank_causes
 
 from ..series import level, series, step
 from .test_ranking import N, at, leading, observe

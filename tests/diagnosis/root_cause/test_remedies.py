@@ -3,12 +3,12 @@ from typing import get_args
 
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.analysis.root_cause.remedies import remedy_for
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import Evidence, FaultKind, Hypothesis, Remediation
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.telemetry import Change, ChangeKind
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Evidence, FaultKind, Hypothesis, Remediation
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import Change, ChangeKind
+from incident_commander.diagnosis.root_cause.report.remedies import remedy_for
+from incident_commander.fixes.catalogue import load_catalogue
 
 
 def cause(fault: FaultKind) -> Hypothesis:

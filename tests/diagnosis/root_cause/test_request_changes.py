@@ -7,9 +7,9 @@ from datetime import UTC, datetime, timedelta
 import numpy as np
 import pytest
 
-from incident_commander.analysis.root_cause.traces.request_changes import request_changes
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import Span
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Span
+from incident_commander.diagnosis.root_cause.traces.request_changes import request_changes
 
 START = datetime(2026, 5, 4, 12, tzinfo=UTC)
 CHANGED = START + timedelta(minutes=10)

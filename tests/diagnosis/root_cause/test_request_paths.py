@@ -6,11 +6,11 @@ from datetime import UTC, datetime, timedelta
 import numpy as np
 import pytest
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.analysis.root_cause.traces.request_changes import request_changes
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.telemetry import LogRecord, Observations, Window
+from incident_commander.core.base import ServiceName
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import LogRecord, Observations, Window
+from incident_commander.diagnosis.root_cause.traces.request_changes import request_changes
+from incident_commander.fixes.agents.diagnosis import diagnose
 
 START = datetime(2026, 5, 4, 12, tzinfo=UTC)
 CHANGED = START + timedelta(minutes=3)

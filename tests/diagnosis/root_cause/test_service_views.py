@@ -1,4 +1,4 @@
-from incident_commander.analysis.root_cause.origin.blame import resources_of
+from incident_commander.diagnosis.root_cause.origin.blame import resources_of
 
 
 def test_views_of_a_resource_are_the_resource() -> None:

@@ -2,9 +2,9 @@ from typing import Literal
 
 import pytest
 
-from incident_commander.analysis.root_cause import rank_causes
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import LogRecord
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.diagnosis.root_cause import rank_causes
 
 from ..series import level, series, step
 from .test_ranking import N, at, observe

@@ -5,8 +5,8 @@ from datetime import timedelta
 import numpy as np
 import pytest
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.domain.telemetry import Gap, LogRecord, MetricSeries, Observations, Topology, Window
+from incident_commander.core.telemetry import Gap, LogRecord, MetricSeries, Observations, Topology, Window
+from incident_commander.fixes.agents.diagnosis import diagnose
 
 from ..series import EPOCH, level, step
 

@@ -5,10 +5,10 @@ from collections.abc import Iterable
 import numpy as np
 import pytest
 
-from incident_commander.analysis.root_cause import Ranking, rank_causes
-from incident_commander.analysis.root_cause.lead_rules.stopped_services import stopped_service
-from incident_commander.analysis.root_cause.reading import IncidentReading
-from incident_commander.domain.telemetry import MetricSeries
+from incident_commander.core.telemetry import MetricSeries
+from incident_commander.diagnosis.root_cause import Ranking, rank_causes
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+from incident_commander.diagnosis.root_cause.lead_rules.stopped_services import stopped_service
 
 from ..series import level, series
 from .test_ranking import N, deploy, leading, observe

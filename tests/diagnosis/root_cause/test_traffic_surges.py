@@ -8,19 +8,19 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.analysis.call_graph import call_graph
-from incident_commander.analysis.clues import Transient
-from incident_commander.analysis.root_cause.lead_rules.entry_points import edge_services, services_behind
-from incident_commander.analysis.root_cause.lead_rules.rises import rise_of
-from incident_commander.analysis.root_cause.lead_rules.traffic_surges import (
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import FloatArray, MetricSeries, Observations, Service, Topology
+from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.clues import Transient
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+from incident_commander.diagnosis.root_cause.lead_rules.entry_points import edge_services, services_behind
+from incident_commander.diagnosis.root_cause.lead_rules.rises import rise_of
+from incident_commander.diagnosis.root_cause.lead_rules.traffic_surges import (
     passing_crowd,
     passing_job,
     suddenness,
 )
-from incident_commander.analysis.root_cause.leads import leads_in
-from incident_commander.analysis.root_cause.reading import IncidentReading
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import FloatArray, MetricSeries, Observations, Service, Topology
+from incident_commander.diagnosis.root_cause.leads import leads_in
 
 from ..series import STEP, level, series, step
 from .test_ranking import N, observe

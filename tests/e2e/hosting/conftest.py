@@ -13,12 +13,12 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from tests import http_client
-from tests.api.acting import TOKEN
 from tests.e2e.conftest import START_SECONDS, Viewer
 from tests.e2e.operators import sign_in
 from tests.e2e.test_manual import search_manual
 from tests.e2e.test_pages import alert_body
 from tests.running import REPOSITORY, ProcessGroup
+from tests.web.api.acting import TOKEN
 
 TOOLS = Path(sys.executable).parent
 SECRET_KEY = "the same key on every worker of a test"

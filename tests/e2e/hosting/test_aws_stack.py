@@ -11,20 +11,20 @@ from uuid import uuid4
 import pytest
 from sqlalchemy import make_url
 
-from incident_commander.cli import deploy as command
-from incident_commander.deploy import frontend, steps
-from incident_commander.deploy.frontend import export
-from incident_commander.deploy.smoke import smoke_tests
-from incident_commander.deploy.synthesis import synthesise
-from incident_commander.domain.settings import Settings
-from incident_commander.ui.hosting.build import built_pages
-from incident_commander.ui.hosting.cache import cache_folder
+from incident_commander.core.settings import Settings
+from incident_commander.server.cli import deploy as command
+from incident_commander.server.deploy import frontend, steps
+from incident_commander.server.deploy.frontend import export
+from incident_commander.server.deploy.smoke import smoke_tests
+from incident_commander.server.deploy.synthesis import synthesise
+from incident_commander.web.ui.hosting.build import built_pages
+from incident_commander.web.ui.hosting.cache import cache_folder
 from tests import http_client
-from tests.deploy.account import account, client, outputs, supported
 from tests.e2e.hosting.conftest import TOOLS, run, visit_all_pages
 from tests.e2e.operators import sign_in
 from tests.postgres import PASSWORD
 from tests.running import REPOSITORY, wait_until
+from tests.server.deploy.account import account, client, outputs, supported
 
 pytestmark = [pytest.mark.e2e, pytest.mark.full]
 
@@ -45,7 +45,7 @@ class CloudFront(BaseHTTPRequestHandler):
 
 @cache
 def key_of(path: str) -> str:
-    function = (REPOSITORY / "incident_commander/deploy/stacks/pages.js").read_text()
+    function = (REPOSITORY / "incident_commander/server/deploy/stacks/pages.js").read_text()
     script = f"{function}handler({json.dumps({'request': {'uri': path}})}).uri"
     return subprocess.check_output([TOOLS / "node", "-p", script], text=True).strip("/\n")
 

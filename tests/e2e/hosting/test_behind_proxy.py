@@ -8,7 +8,7 @@ from http.client import HTTPConnection
 import pytest
 from playwright.sync_api import expect
 
-from incident_commander.process import allow_many_connections
+from incident_commander.server.process import allow_many_connections
 from tests import http_client
 from tests.e2e.conftest import Viewer
 from tests.e2e.operators import sign_in

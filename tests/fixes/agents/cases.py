@@ -3,14 +3,14 @@
 from dataclasses import replace
 from datetime import timedelta
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents.case import Case
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.base import Fingerprint, IncidentId, ServiceName
-from incident_commander.domain.findings import FaultKind
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.plan import ActionName, Argument, Plan
-from incident_commander.domain.telemetry import Observations
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import Fingerprint, IncidentId, ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.fixes.plan import ActionName, Argument, Plan
+from incident_commander.core.incident import Incident
+from incident_commander.core.telemetry import Observations
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.catalogue import load_catalogue
 
 NOTHING = Plan(action=None, addresses=None, undo=None, reversible=True, checks=(), rationale="tell a person")
 

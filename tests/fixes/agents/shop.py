@@ -6,12 +6,11 @@ from decimal import Decimal
 
 import numpy as np
 
-from incident_commander.agents.case import Case
-from incident_commander.domain.base import IncidentId, RunId, ServiceName
-from incident_commander.domain.findings import Diagnosis, FaultKind, Hypothesis, Impact
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.telemetry import (
+from incident_commander.core.base import IncidentId, RunId, ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind, Hypothesis, Impact
+from incident_commander.core.incident import Incident
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import (
     Change,
     LogRecord,
     MetricSeries,
@@ -21,6 +20,7 @@ from incident_commander.domain.telemetry import (
     Topology,
     Window,
 )
+from incident_commander.fixes.agents.case import Case
 
 NOW = datetime(2026, 11, 23, 10, 0, tzinfo=UTC)
 BROKE = NOW - timedelta(minutes=8)

@@ -6,11 +6,11 @@ from datetime import UTC, datetime, timedelta
 import numpy as np
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents.verification import at_action, checks_for, judge_checks
-from incident_commander.domain.plan import Check
-from incident_commander.domain.telemetry import AlertSignal, MetricSeries, Observations, Service, Topology, Window
-from incident_commander.domain.texts.wording import check_text
+from incident_commander.core.fixes.plan import Check
+from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations, Service, Topology, Window
+from incident_commander.core.texts.wording import check_text
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.verification import at_action, checks_for, judge_checks
 
 NOW = datetime(2026, 11, 23, 10, 0, tzinfo=UTC)
 BEFORE = [0.0] * 30 + [0.4] * 10

@@ -6,18 +6,28 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents import communication, diagnosis, panel, prediction, resolution
-from incident_commander.agents.case import Case
-from incident_commander.agents.leads import leads_to_act_on
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import Impact
-from incident_commander.domain.plan import Plan
-from incident_commander.domain.telemetry import LogRecord, Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Impact
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.telemetry import LogRecord, Observations
+from incident_commander.fixes.agents import communication, diagnosis, panel, prediction, resolution
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.leads import leads_to_act_on
+from incident_commander.fixes.catalogue import load_catalogue
+from tests.diagnosis.root_cause.test_leads import (
+    BROKE,
+    OUTSIDE,
+    UNHARMED,
+    announced,
+    disk,
+    lines,
+    pressed,
+    reading,
+    sources,
+)
+from tests.diagnosis.root_cause.test_ranking import N, observe
+from tests.diagnosis.series import level, series
 
-from ..analysis.root_cause.test_leads import BROKE, OUTSIDE, UNHARMED, announced, disk, lines, pressed, reading, sources
-from ..analysis.root_cause.test_ranking import N, observe
-from ..analysis.series import level, series
 from .cases import case_of
 
 CATALOGUE = load_catalogue()

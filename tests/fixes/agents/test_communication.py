@@ -3,13 +3,13 @@
 from dataclasses import replace
 from datetime import timedelta
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents import communication
-from incident_commander.agents.case import Case
-from incident_commander.agents.resolution import tell_a_person
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.plan import Plan
-from incident_commander.domain.policy import Notice
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.policy import Notice
+from incident_commander.fixes.agents import communication
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.resolution import tell_a_person
+from incident_commander.fixes.catalogue import load_catalogue
 
 from .shop import CALM, CHECKOUT, DATABASE, NOW, OVERLOADED, SEARCH, Shop, without_impact
 

@@ -5,14 +5,14 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents import panel
-from incident_commander.agents.case import Case
-from incident_commander.agents.resolution import Proposal, doable, propose
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import Diagnosis, FaultKind
-from incident_commander.domain.plan import Plan
-from incident_commander.domain.telemetry import AlertSignal, Change, Service, Topology
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.telemetry import AlertSignal, Change, Service, Topology
+from incident_commander.fixes.agents import panel
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.resolution import Proposal, doable, propose
+from incident_commander.fixes.catalogue import load_catalogue
 
 from .shop import BROKE, CALM, CHECKOUT, DATABASE, GATEWAY, OVERLOADED, SEARCH, TOPOLOGY, Shop, causes
 

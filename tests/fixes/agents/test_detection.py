@@ -1,9 +1,9 @@
 import pickle
 import re
 
-from incident_commander.agents import detection
+from incident_commander.fixes.agents import detection
+from tests.diagnosis.root_cause.test_ranking import cascade, observe
 
-from ..analysis.root_cause.test_ranking import cascade, observe
 from .cases import NOTHING, blinded, case_of, plan
 
 RAISE = plan("raise_pool", "orders-db", "connection_pool_exhaustion")

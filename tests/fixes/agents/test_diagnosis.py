@@ -3,14 +3,14 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.agents import diagnosis
-from incident_commander.analysis.root_cause.confidence import lacks_deciding_telemetry
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import Diagnosis, FaultKind, Hypothesis, Location, Verdict
-from incident_commander.domain.telemetry import Gap, MetricSeries, Signal
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind, Hypothesis, Location, Verdict
+from incident_commander.core.telemetry import Gap, MetricSeries, Signal
+from incident_commander.diagnosis.root_cause.confidence import lacks_deciding_telemetry
+from incident_commander.fixes.agents import diagnosis
+from tests.diagnosis.root_cause.test_ranking import cascade, deploy, observe
+from tests.diagnosis.series import level, series, step
 
-from ..analysis.root_cause.test_ranking import cascade, deploy, observe
-from ..analysis.series import level, series, step
 from .cases import NOTHING, blinded, case_of, plan
 
 GUILTY = deploy("orders-db", 296, "Take sessions from the shared pool", "+ pool.acquire()")

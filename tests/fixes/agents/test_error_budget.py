@@ -1,12 +1,12 @@
 import numpy as np
 import pytest
 
-from incident_commander.agents import prediction
-from incident_commander.agents.error_budget import budget_outlook
-from incident_commander.domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.fixes.agents import prediction
+from incident_commander.fixes.agents.error_budget import budget_outlook
+from tests.diagnosis.root_cause.test_ranking import N, observe
+from tests.diagnosis.series import level, series, step
 
-from ..analysis.root_cause.test_ranking import N, observe
-from ..analysis.series import level, series, step
 from .cases import case_of
 
 FAILING = series("orders", "error_ratio", "ratio", step(0.0005, 0.2, 300, N, 3))

@@ -2,8 +2,8 @@
 
 from typing import get_args
 
-from incident_commander.agents.event_text import event_text
-from incident_commander.domain.event import EventKind
+from incident_commander.core.event import EventKind
+from incident_commander.incidents.event_text import event_text
 
 from .test_reports import Ledger
 

@@ -6,16 +6,16 @@ from datetime import timedelta
 import numpy as np
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents import diagnosis, panel
-from incident_commander.agents.plan_reason import plan_reason
-from incident_commander.agents.resolution import propose
-from incident_commander.domain.telemetry import AlertSignal, Change, MetricSeries, Observations, Window
-from incident_commander.telemetry.kubernetes.rollouts import rollouts
+from incident_commander.core.telemetry import AlertSignal, Change, MetricSeries, Observations, Window
+from incident_commander.fixes.agents import diagnosis, panel
+from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.platforms.kubernetes.telemetry.rollouts import rollouts
+from tests.platforms.kubernetes.actions.test_cures import TOPOLOGY, case, cordons, oom_kills, proposal, steps
+from tests.platforms.kubernetes.defects.shop import NOW, Shop, condition
 
-from ..analysis.cluster.shop import NOW, Shop, condition
 from .cases import case_of
-from .test_cluster_cures import TOPOLOGY, case, cordons, oom_kills, proposal, steps
 
 
 def ago(minutes):

@@ -6,12 +6,9 @@ from datetime import timedelta
 import numpy as np
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.agents.resolution import propose
-from incident_commander.domain.account import AccountState, Edit, Link, ManagedBy, Measure, Resource
-from incident_commander.domain.api_calls import change_of
-from incident_commander.domain.telemetry import (
+from incident_commander.core.aws.account import AccountState, Edit, Link, ManagedBy, Measure, Resource
+from incident_commander.core.aws.api_calls import change_of
+from incident_commander.core.telemetry import (
     AlertSignal,
     LogRecord,
     MetricSeries,
@@ -20,11 +17,14 @@ from incident_commander.domain.telemetry import (
     Topology,
     Window,
 )
-from incident_commander.response.account_state import with_content
-from incident_commander.telemetry.aws.history import with_history
-from incident_commander.telemetry.aws.managers import StackResource, managers_in
+from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.incidents.collecting.account_state import with_content
+from incident_commander.platforms.aws.telemetry.history import with_history
+from incident_commander.platforms.aws.telemetry.managers import StackResource, managers_in
+from tests.platforms.kubernetes.defects.shop import NOW
 
-from ..analysis.cluster.shop import NOW
 from .cases import case_of
 
 BEGAN = NOW - timedelta(minutes=12)

@@ -1,6 +1,6 @@
-from incident_commander.agents.leads import strength_by_service
-from incident_commander.analysis.clues import DECISIVE, SLIGHT, Clue, Lead
-from incident_commander.analysis.root_cause.leads import Leads
+from incident_commander.diagnosis.clues import DECISIVE, SLIGHT, Clue, Lead
+from incident_commander.diagnosis.root_cause.leads import Leads
+from incident_commander.fixes.agents.leads import strength_by_service
 
 from .shop import CHECKOUT
 

@@ -6,20 +6,20 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents import diagnosis, panel, resolution
-from incident_commander.agents.case import Case
-from incident_commander.agents.resolution import propose
-from incident_commander.analysis.learning.similar_incidents import CAP, recall, similar
-from incident_commander.analysis.root_cause.confidence import CONFIRMED, MIN_UNAIDED_PROBABILITY
-from incident_commander.domain.ballot import VOTERS, Judgement
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import Evidence
-from incident_commander.domain.memory import Cause, Memory, Recalled, Tried, Witness
-from incident_commander.domain.plan import Plan
-from incident_commander.domain.provenance import Provenance
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Evidence
+from incident_commander.core.diagnosis.memory import Cause, Memory, Recalled, Tried, Witness
+from incident_commander.core.fixes.ballot import VOTERS, Judgement
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.provenance import Provenance
+from incident_commander.diagnosis.learning.similar_incidents import CAP, recall, similar
+from incident_commander.diagnosis.root_cause.confidence import CONFIRMED, MIN_UNAIDED_PROBABILITY
+from incident_commander.fixes.agents import diagnosis, panel, resolution
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.catalogue import load_catalogue
+from tests.diagnosis.memories import LOOKS, NOON, remembered, told
 
-from ..analysis.memories import LOOKS, NOON, remembered, told
 from .shop import CALM, CHECKOUT, DATABASE, LEAKING, OVERLOADED, SEARCH, Shop, causes
 
 CATALOGUE = load_catalogue()

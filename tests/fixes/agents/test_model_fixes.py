@@ -6,23 +6,23 @@ from datetime import timedelta
 import numpy as np
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents.cures import defects_seen
-from incident_commander.agents.model_fixes import possible_fixes
-from incident_commander.agents.model_fixes.first_hand import first_hand
-from incident_commander.analysis.changes.releases.cohorts import unreported_releases
-from incident_commander.domain.account import AccountState, Resource
-from incident_commander.domain.aws_lookups.results import (
+from incident_commander.core.aws.account import AccountState, Resource
+from incident_commander.core.aws.lookups.results import (
     READ_METRICS,
     AwsLookup,
     CloudWatchMetric,
     Findings,
     LookupRequest,
 )
-from incident_commander.domain.model_investigation import SuggestedCause
-from incident_commander.domain.telemetry import AlertSignal, MetricSeries, ReleaseStep
+from incident_commander.core.llm.investigation import SuggestedCause
+from incident_commander.core.telemetry import AlertSignal, MetricSeries, ReleaseStep
+from incident_commander.diagnosis.changes.releases.cohorts import unreported_releases
+from incident_commander.fixes.agents.cures import defects_seen
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.from_model import possible_fixes
+from incident_commander.fixes.from_model.first_hand import first_hand
+from tests.platforms.kubernetes.actions import test_cures as cluster
 
-from . import test_cluster_cures as cluster
 from .shop import BROKE, CHECKOUT, DATABASE, GATEWAY, NOW, OVERLOADED, SEARCH, Shop, deploy, errors
 
 FAILING = {(CHECKOUT, "error_ratio"): 0.4, (GATEWAY, "error_ratio"): 0.2}

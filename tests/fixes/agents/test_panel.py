@@ -8,14 +8,14 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents.case import Case
-from incident_commander.agents.panel import vote, votes
-from incident_commander.agents.resolution import propose, tell_a_person
-from incident_commander.agents.sharing import MethodJudgement, reconsider
-from incident_commander.domain.ballot import VOTERS, Judgement, Voter
-from incident_commander.domain.findings import Evidence
-from incident_commander.domain.plan import Plan
+from incident_commander.core.diagnosis.findings import Evidence
+from incident_commander.core.fixes.ballot import VOTERS, Judgement, Voter
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.panel import vote, votes
+from incident_commander.fixes.agents.resolution import propose, tell_a_person
+from incident_commander.fixes.agents.sharing import MethodJudgement, reconsider
+from incident_commander.fixes.catalogue import load_catalogue
 
 from .cases import blinded, plan
 from .shop import CALM, CHECKOUT, LEAKING, NOW, OVERLOADED, SEARCH, SIMULATED, Shop, causes

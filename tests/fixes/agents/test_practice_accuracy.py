@@ -2,8 +2,8 @@
 
 import pytest
 
-from incident_commander.bench.diagnoses import DiagnosisScores, diagnose_world, summarise
-from incident_commander.sandbox.scenarios import load_scenarios
+from incident_commander.bench.quality.diagnoses import DiagnosisScores, diagnose_world, summarise
+from incident_commander.demo.simulator.scenarios import load_scenarios
 
 pytestmark = pytest.mark.usefixtures("long_computation")
 

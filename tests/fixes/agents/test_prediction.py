@@ -2,10 +2,10 @@ import pickle
 
 import numpy as np
 
-from incident_commander.agents import detection, diagnosis, prediction
+from incident_commander.fixes.agents import detection, diagnosis, prediction
+from tests.diagnosis.root_cause.test_ranking import N, cascade, observe
+from tests.diagnosis.series import level, series, step
 
-from ..analysis.root_cause.test_ranking import N, cascade, observe
-from ..analysis.series import level, series, step
 from .cases import NOTHING, blinded, case_of, plan
 
 RAISE = plan("raise_pool", "orders-db", "connection_pool_exhaustion")

@@ -2,15 +2,15 @@
 
 from datetime import timedelta
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents.communication import draft_update, postmortem
-from incident_commander.agents.resolution import propose
-from incident_commander.domain.base import Digest, JsonObject
-from incident_commander.domain.event import Event, EventKind
-from incident_commander.domain.findings import Evidence
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.response.people.action_items import _short_hash, action_items
+from incident_commander.core.base import Digest, JsonObject
+from incident_commander.core.diagnosis.findings import Evidence
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.record import IncidentRecord
+from incident_commander.fixes.agents.communication import draft_update, postmortem
+from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.incidents.people.action_items import _short_hash, action_items
 
 from ..consensus.ballot_box import KEYS
 from .shop import CHECKOUT, NOW, OVERLOADED, SEARCH, causes, incident

@@ -3,12 +3,12 @@
 from dataclasses import replace
 from datetime import timedelta
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents import resolution
-from incident_commander.agents.resolution import Proposal, doable, propose, tell_a_person
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.plan import Plan
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.fixes.agents import resolution
+from incident_commander.fixes.agents.resolution import Proposal, doable, propose, tell_a_person
+from incident_commander.fixes.catalogue import load_catalogue
 
 from .shop import BROKE, CALM, CHECKOUT, DATABASE, GATEWAY, LEAKING, OVERLOADED, SEARCH, Shop, causes, deploy, errors
 

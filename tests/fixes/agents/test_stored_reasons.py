@@ -2,13 +2,13 @@
 
 import pytest
 
-from incident_commander.agents.event_text import event_text
-from incident_commander.domain.base import JsonObject
-from incident_commander.domain.event import EventKind
-from incident_commander.domain.texts.stored_reasons import current_wording
-from incident_commander.replay.recording import load_recording
+from incident_commander.core.base import JsonObject
+from incident_commander.core.event import EventKind
+from incident_commander.core.texts.stored_reasons import current_wording
+from incident_commander.demo.replay.recording import load_recording
+from incident_commander.incidents.event_text import event_text
+from tests.running import REPOSITORY
 
-from ..running import REPOSITORY
 from .test_reports import Ledger
 
 OLD = "no alert fires any more"

@@ -6,13 +6,13 @@ from datetime import UTC, datetime, timedelta
 import numpy as np
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents.verification import RECOVERY_SECONDS, at_action, checks_for, judge_checks
-from incident_commander.analysis.anomalies.deviations import deviations_in
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.plan import Check, CheckOutcome, Registered
-from incident_commander.domain.telemetry import MetricSeries, Observations, Service, Topology, Window
-from incident_commander.domain.texts.wording import check_text
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.plan import Check, CheckOutcome, Registered
+from incident_commander.core.telemetry import MetricSeries, Observations, Service, Topology, Window
+from incident_commander.core.texts.wording import check_text
+from incident_commander.diagnosis.anomalies.deviations import deviations_in
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.verification import RECOVERY_SECONDS, at_action, checks_for, judge_checks
 
 DONE = datetime(2026, 11, 23, 10, 0, tzinfo=UTC)
 CHECK = Check(

@@ -4,14 +4,14 @@ from typing import get_args
 
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents.panel import votes
-from incident_commander.agents.plan_reason import plan_reason
-from incident_commander.agents.resolution import propose
-from incident_commander.agents.sharing import MethodJudgement, reconsider
-from incident_commander.domain.findings import FaultKind
-from incident_commander.domain.texts.fault_texts import cause_phrase, fault_text
-from incident_commander.domain.texts.wording import mentions_metric
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.texts.fault_texts import cause_phrase, fault_text
+from incident_commander.core.texts.wording import mentions_metric
+from incident_commander.fixes.agents.panel import votes
+from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.agents.sharing import MethodJudgement, reconsider
+from incident_commander.fixes.catalogue import load_catalogue
 
 from .shop import CALM, OVERLOADED, SEARCH, Shop, causes
 

@@ -13,16 +13,8 @@ from typing import ClassVar, Literal, Protocol, TypeVar
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, RuleBasedStateMachine, initialize, invariant, precondition, rule
 
-from incident_commander.actions.gate import Gate, Refused
-from incident_commander.consensus.certificate import InvalidCertificate, verify_certificate
-from incident_commander.consensus.certificate_file import CertificateFile
-from incident_commander.consensus.deliberation import following
-from incident_commander.consensus.examination import examine
-from incident_commander.consensus.faults import honest_submission
-from incident_commander.consensus.poll import Poll, Submission
-from incident_commander.consensus.quarantine import load_rules, quarantines
-from incident_commander.consensus.tally import tally
-from incident_commander.domain.ballot import (
+from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.fixes.ballot import (
     FIRST_ROUND,
     VOTERS,
     Certificate,
@@ -32,12 +24,20 @@ from incident_commander.domain.ballot import (
     SignedBallot,
     Voter,
 )
-from incident_commander.domain.base import IncidentId, ServiceName
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.plan import Action, Plan
+from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.incident import Incident
+from incident_commander.fixes.consensus.certificate import InvalidCertificate, verify_certificate
+from incident_commander.fixes.consensus.certificate_file import CertificateFile
+from incident_commander.fixes.consensus.deliberation import following
+from incident_commander.fixes.consensus.examination import examine
+from incident_commander.fixes.consensus.faults import honest_submission
+from incident_commander.fixes.consensus.poll import Poll, Submission
+from incident_commander.fixes.consensus.quarantine import load_rules, quarantines
+from incident_commander.fixes.consensus.tally import tally
+from incident_commander.fixes.policy.gate import Gate, Refused
 
-from ..actions.sites import Place, approval, plan_to
-from ..actions.sites import incident as incident_named
+from ..sites import Place, approval, plan_to
+from ..sites import incident as incident_named
 from .attackers import LASTS, LIVES, RULE, anything_sent, faults_acted_out, put_together
 from .ballot_box import KEYS, NOW
 from .expected import expected, is_proven, winner

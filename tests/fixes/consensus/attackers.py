@@ -6,13 +6,13 @@ from typing import get_args
 
 from hypothesis import strategies as st
 
-from incident_commander.consensus.faults import Knowledge, faulty_submissions
-from incident_commander.consensus.poll import Poll, Submission
-from incident_commander.consensus.rule import rule
-from incident_commander.domain.ballot import VOTERS, Ballot, Certificate, Judgement, SignedBallot, Voter
-from incident_commander.domain.base import Digest
-from incident_commander.domain.fault import VoterFault
-from incident_commander.domain.plan import Plan
+from incident_commander.core.base import Digest
+from incident_commander.core.fixes.ballot import VOTERS, Ballot, Certificate, Judgement, SignedBallot, Voter
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.fixes.consensus.faults import Knowledge, faulty_submissions
+from incident_commander.fixes.consensus.poll import Poll, Submission
+from incident_commander.fixes.consensus.rule import rule
 
 from .ballot_box import KEYS, NOW, keyring
 

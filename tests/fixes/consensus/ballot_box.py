@@ -5,11 +5,11 @@ from datetime import UTC, datetime, timedelta
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from incident_commander.consensus.keys import Keyring, local_key
-from incident_commander.consensus.poll import Poll, Submission
-from incident_commander.domain.ballot import VOTERS, Ballot, Judgement, SignedBallot, Voter
-from incident_commander.domain.base import Digest, IncidentId, ServiceName
-from incident_commander.domain.plan import Action, Check, Plan
+from incident_commander.core.base import Digest, IncidentId, ServiceName
+from incident_commander.core.fixes.ballot import VOTERS, Ballot, Judgement, SignedBallot, Voter
+from incident_commander.core.fixes.plan import Action, Check, Plan
+from incident_commander.fixes.consensus.keys import Keyring, local_key
+from incident_commander.fixes.consensus.poll import Poll, Submission
 
 NOW = datetime(2026, 11, 23, 9, 30, tzinfo=UTC)
 INCIDENT = IncidentId("inc-1")

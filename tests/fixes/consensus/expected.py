@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
-from incident_commander.consensus.poll import Poll, Submission
-from incident_commander.domain.ballot import VOTERS, Certificate, SignedBallot, Voter
-from incident_commander.domain.base import Digest
+from incident_commander.core.base import Digest
+from incident_commander.core.fixes.ballot import VOTERS, Certificate, SignedBallot, Voter
+from incident_commander.fixes.consensus.poll import Poll, Submission
 
 from .ballot_box import KEYS, NOW
 

@@ -6,12 +6,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.consensus.ballots import ForeignBallot, signature_is_valid
-from incident_commander.consensus.certificate import InvalidCertificate, supporters, verify_certificate
-from incident_commander.consensus.rule import rule
-from incident_commander.consensus.tally import tally
-from incident_commander.domain.ballot import VOTERS, Certificate, QuorumRule, SignedBallot
-from incident_commander.domain.base import IncidentId
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.ballot import VOTERS, Certificate, QuorumRule, SignedBallot
+from incident_commander.fixes.consensus.ballots import ForeignBallot, signature_is_valid
+from incident_commander.fixes.consensus.certificate import InvalidCertificate, supporters, verify_certificate
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.tally import tally
 
 from .ballot_box import INCIDENT, KEYS, NOW, RIGHT, WRONG, ballot, keyring, plan, poll, sent, signed, votes
 

@@ -6,17 +6,17 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.consensus.ballots import signature_is_valid
-from incident_commander.consensus.faults import (
+from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.fixes.ballot import VOTERS, Judgement, Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.fixes.consensus.ballots import signature_is_valid
+from incident_commander.fixes.consensus.faults import (
     DESCRIPTIONS,
     FAULT_KINDS,
     Knowledge,
     faulty_submissions,
 )
-from incident_commander.consensus.poll import Submission
-from incident_commander.domain.ballot import VOTERS, Judgement, Voter
-from incident_commander.domain.base import Digest, IncidentId
-from incident_commander.domain.fault import VoterFault
+from incident_commander.fixes.consensus.poll import Submission
 
 from .ballot_box import INCIDENT, KEYS, ballot, plan, poll, signed
 

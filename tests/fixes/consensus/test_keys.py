@@ -8,10 +8,10 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ec import SECP256R1, generate_private_key
 
-from incident_commander.consensus.ballots import signature_is_valid
-from incident_commander.consensus.keys import FileKeys, Keyring, key_source
-from incident_commander.consensus.known_keys import UnusableKey, as_json, known_keys
-from incident_commander.domain.ballot import VOTERS
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.fixes.consensus.ballots import signature_is_valid
+from incident_commander.fixes.consensus.keys import FileKeys, Keyring, key_source
+from incident_commander.fixes.consensus.known_keys import UnusableKey, as_json, known_keys
 
 from .ballot_box import RIGHT, ballot
 

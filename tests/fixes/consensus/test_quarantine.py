@@ -8,8 +8,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.consensus.poll import Submission
-from incident_commander.consensus.quarantine import (
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.ballot import VOTERS, Quarantined, Released, SignedBallot
+from incident_commander.fixes.consensus.poll import Submission
+from incident_commander.fixes.consensus.quarantine import (
     QUARANTINE_FILE,
     QuarantineError,
     load_rules,
@@ -17,10 +19,8 @@ from incident_commander.consensus.quarantine import (
     standing,
     uncounted,
 )
-from incident_commander.consensus.rule import rule
-from incident_commander.consensus.tally import tally
-from incident_commander.domain.ballot import VOTERS, Quarantined, Released, SignedBallot
-from incident_commander.domain.base import IncidentId
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.tally import tally
 
 from .ballot_box import INCIDENT, KEYS, NOW, RIGHT, WRONG, ballot, keyring, plan, poll, signed
 

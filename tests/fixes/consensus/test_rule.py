@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.consensus.rule import QuorumError, required_ballots, rule
+from incident_commander.fixes.consensus.rule import QuorumError, required_ballots, rule
 
 
 @pytest.mark.parametrize(("n", "f", "required"), [(4, 1, 3), (5, 1, 4), (6, 1, 4), (7, 2, 5), (10, 3, 7)])

@@ -7,11 +7,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.consensus.poll import Submission
-from incident_commander.consensus.rule import rule
-from incident_commander.consensus.tally import tally
-from incident_commander.domain.ballot import VOTERS, RejectionReason, SignedBallot, Tally, Voter
-from incident_commander.domain.base import Digest, IncidentId
+from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.fixes.ballot import VOTERS, RejectionReason, SignedBallot, Tally, Voter
+from incident_commander.fixes.consensus.poll import Submission
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.tally import tally
 
 from .ballot_box import KEYS, NOW, PLANS, RIGHT, WRONG, ballot, keyring, plan, poll, sent, signed, votes
 

@@ -14,22 +14,22 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.stateful import run_state_machine_as_test
 
-from incident_commander.actions.gate import Gate
-from incident_commander.actions.ladder import Ladder
-from incident_commander.actions.register import StoredRegister
-from incident_commander.actions.trust import TRUST_FILE, load_trust
-from incident_commander.consensus.quarantine import load_rules, standing, uncounted
-from incident_commander.domain.ballot import VOTERS, Certificate, Quarantined, Released, Round, Voter
-from incident_commander.domain.base import IncidentId, Value
-from incident_commander.domain.event import INSTALLATION, EventKind, NewEvent
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.plan import Plan
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.response.quarantine import NotQuarantined, Quarantine
-from incident_commander.store import Database
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.event import INSTALLATION, EventKind, NewEvent
+from incident_commander.core.fixes.ballot import VOTERS, Certificate, Quarantined, Released, Round, Voter
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.incident import Incident
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.fixes.consensus.quarantine import load_rules, standing, uncounted
+from incident_commander.fixes.policy.gate import Gate
+from incident_commander.fixes.policy.ladder import Ladder
+from incident_commander.fixes.policy.register import StoredRegister
+from incident_commander.fixes.policy.trust import TRUST_FILE, load_trust
+from incident_commander.incidents.voting.quarantine import NotQuarantined, Quarantine
+from tests.core.store.databases import sqlite_home
 
-from ..actions.sites import CATALOGUE, MemoryRegister, gate, prove
-from ..store.databases import sqlite_home
+from ..sites import CATALOGUE, MemoryRegister, gate, prove
 from .attacked import Memory, UnderAttack
 from .ballot_box import NOW
 

@@ -7,17 +7,17 @@ from pathlib import Path
 
 import numpy as np
 
-from incident_commander.backtest.episodes import Cause, Episode
-from incident_commander.backtest.folder import Backtest, Backtests, Folder, Request
-from incident_commander.backtest.history import alerts_of
-from incident_commander.backtest.past import Patience
-from incident_commander.backtest.running import ASK_FIRST, Subject, run_backtest
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.plan import Action
-from incident_commander.domain.ports import Policy
-from incident_commander.domain.telemetry import Change, Firing, MetricSeries, Service, Topology, Window
-from incident_commander.response.workers import Timed, Workers
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.ports import Policy
+from incident_commander.core.telemetry import Change, Firing, MetricSeries, Service, Topology, Window
+from incident_commander.incidents.backtest.episodes import Cause, Episode
+from incident_commander.incidents.backtest.folder import Backtest, Backtests, Folder, Request
+from incident_commander.incidents.backtest.history import alerts_of
+from incident_commander.incidents.backtest.past import Patience
+from incident_commander.incidents.backtest.running import ASK_FIRST, Subject, run_backtest
+from incident_commander.incidents.workers import Timed, Workers
 from incident_commander.telemetry.unconfigured import live_environment
 
 NOON = datetime(2026, 11, 24, 12, tzinfo=UTC)

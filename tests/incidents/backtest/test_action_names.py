@@ -2,8 +2,8 @@
 
 import pytest
 
-from incident_commander.backtest.report import names_action
-from incident_commander.domain.plan import Action
+from incident_commander.core.fixes.plan import Action
+from incident_commander.incidents.backtest.report import names_action
 
 
 @pytest.mark.parametrize(

@@ -7,11 +7,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.backtest.exports import read_export
-from incident_commander.backtest.history import history_of
-from incident_commander.backtest.outcomes import EpisodeOutcome
-from incident_commander.backtest.sheet import outcomes_in, sheet_of
-from incident_commander.domain.spreadsheet import BadSheet
+from incident_commander.core.spreadsheet import BadSheet
+from incident_commander.incidents.backtest.exports import read_export
+from incident_commander.incidents.backtest.history import history_of
+from incident_commander.incidents.backtest.outcomes import EpisodeOutcome
+from incident_commander.incidents.backtest.sheet import outcomes_in, sheet_of
 
 from .pasts import DAY, at, episode
 

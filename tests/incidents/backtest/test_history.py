@@ -7,11 +7,11 @@ from urllib.parse import parse_qs
 import httpx
 import pytest
 
-from incident_commander.backtest import history
-from incident_commander.backtest.history import history_of, read_connected
-from incident_commander.backtest.past import Patience, Stopped
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Gap, Incomplete, Window
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, Window
+from incident_commander.incidents.backtest import history
+from incident_commander.incidents.backtest.history import history_of, read_connected
+from incident_commander.incidents.backtest.past import Patience, Stopped
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 
 from .pasts import DAY, NOON, at, firing

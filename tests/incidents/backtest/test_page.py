@@ -3,11 +3,11 @@
 from pathlib import Path
 from urllib.parse import unquote_to_bytes
 
-from incident_commander.backtest.folder import Backtests
-from incident_commander.backtest.service import fill_in
-from incident_commander.views.backtest import backtest_views
+from incident_commander.incidents.backtest.folder import Backtests
+from incident_commander.incidents.backtest.service import fill_in
+from incident_commander.web.views.backtest import backtest_views
+from tests.core.store.databases import opened
 
-from ..store.databases import opened
 from .pasts import NOON, episode, new_folder
 
 

@@ -4,10 +4,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.backtest.outcomes import EpisodeOutcome, from_changes
-from incident_commander.backtest.report import Range, Report, report_of
-from incident_commander.backtest.wording import headlines, report_lines
-from incident_commander.domain.telemetry import Change
+from incident_commander.core.telemetry import Change
+from incident_commander.incidents.backtest.outcomes import EpisodeOutcome, from_changes
+from incident_commander.incidents.backtest.report import Range, Report, report_of
+from incident_commander.incidents.backtest.wording import headlines, report_lines
 
 from .pasts import DAY, at, episode
 

@@ -9,21 +9,21 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.backtest.folder import Backtests, Folder, Request, UnknownBacktest
-from incident_commander.backtest.past import Stopped
-from incident_commander.backtest.service import fill_in, report_in
-from incident_commander.backtest.teaching import teach
-from incident_commander.consensus.rule import rule
-from incident_commander.domain.event import Event
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Gap
-from incident_commander.response.learning.service import Learning
-from incident_commander.views.pages.address import TABS
-from incident_commander.views.pages.incident import tab_view, top_view
-from incident_commander.views.pages.incident_data import IncidentData
+from incident_commander.core.event import Event
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.backtest.folder import Backtests, Folder, Request, UnknownBacktest
+from incident_commander.incidents.backtest.past import Stopped
+from incident_commander.incidents.backtest.service import fill_in, report_in
+from incident_commander.incidents.backtest.teaching import teach
+from incident_commander.incidents.learning.service import Learning
+from incident_commander.web.views.pages.address import TABS
+from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.pages.incident.page import tab_view, top_view
+from tests.core.store.databases import opened
 
-from ..store.databases import opened
 from .pasts import Shop, at, backtested, firing, new_folder
 
 pytestmark = pytest.mark.usefixtures("long_computation")

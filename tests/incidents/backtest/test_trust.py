@@ -7,21 +7,21 @@ from unittest.mock import Mock
 
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.backtest.confirming import Confirmation, NotConfirmed, confirm
-from incident_commander.backtest.folder import Backtest, Request
-from incident_commander.backtest.outcomes import EpisodeOutcome
-from incident_commander.backtest.report import report_of
-from incident_commander.backtest.shadow import send_weekly, shadow_report
-from incident_commander.domain.plan import Action
-from incident_commander.domain.traits import LIVE
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.paging.service import Notifications
-from incident_commander.practice.trust import installed_ladder
-from incident_commander.response.trust import Trust
-from incident_commander.store import Database
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.store import Database
+from incident_commander.core.traits import LIVE
+from incident_commander.demo.runs.trust import installed_ladder
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.incidents.backtest.confirming import Confirmation, NotConfirmed, confirm
+from incident_commander.incidents.backtest.folder import Backtest, Request
+from incident_commander.incidents.backtest.outcomes import EpisodeOutcome
+from incident_commander.incidents.backtest.report import report_of
+from incident_commander.incidents.backtest.shadow import send_weekly, shadow_report
+from incident_commander.incidents.fixing.trust import Trust
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.service import Notifications
+from tests.core.store.databases import sqlite_home
 
-from ..store.databases import sqlite_home
 from .pasts import DAY, NOON, ORDERS, Shop, at, backtested, episode, firing, new_folder
 
 LADDER = installed_ladder(load_catalogue())

@@ -8,21 +8,21 @@ from types import SimpleNamespace
 
 import pytest
 
-from incident_commander.agents.cures import needs_same_fix
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.domain.account import AccountState, ApiCall, Edit, Resource
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.findings import Cure, Defect
-from incident_commander.domain.telemetry import Change, Observations, Window
-from incident_commander.domain.texts.missing_data import missing_data
-from incident_commander.response import lifecycle
-from incident_commander.response.last_check import last_check
+from incident_commander.core.aws.account import AccountState, ApiCall, Edit, Resource
+from incident_commander.core.base import utc_now
+from incident_commander.core.diagnosis.findings import Cure, Defect
+from incident_commander.core.telemetry import Change, Observations, Window
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.fixes.agents.cures import needs_same_fix
+from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.incidents import lifecycle
+from incident_commander.incidents.last_check import last_check
+from tests.core.store.databases import sqlite_home
+from tests.fixes.agents.cases import case_of
+from tests.fixes.agents.shop import OVERLOADED
 
-from ..agents.cases import case_of
-from ..agents.shop import OVERLOADED
-from ..store.databases import sqlite_home
-from .serving import first, handed_over, post
-from .test_recheck import LABELS, POLICY, Watched
+from ..serving import first, handed_over, post
+from ..test_recheck import LABELS, POLICY, Watched
 
 LATE = "may be missing, because CloudTrail reports them late"
 

@@ -4,10 +4,10 @@ import os
 
 import httpx
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.domain.texts.missing_data import missing_data
-from incident_commander.response.observe import observe
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 from incident_commander.telemetry.unconfigured import live_environment
 from tests.telemetry.log_files.logs import AT, WINDOW, source

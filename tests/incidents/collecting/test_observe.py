@@ -5,11 +5,11 @@ from datetime import UTC, datetime, timedelta
 
 import numpy as np
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.telemetry import Gap, Incomplete, MetricSeries, Topology, Window
-from incident_commander.response.observe import observe
+from incident_commander.core.base import ServiceName
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Topology, Window
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
 from incident_commander.telemetry.unconfigured import live_environment
 
 NOON = datetime(2026, 3, 1, 12, tzinfo=UTC)

@@ -7,13 +7,12 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.analysis.root_cause.reading import IncidentReading
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import AlertSignal, Gap, MetricSeries
-from incident_commander.response.quiet_days import with_quiet_days
-
-from ..analysis.observations.test_walk import ALERTED, FAILING, TIMES, moved
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import AlertSignal, Gap, MetricSeries
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.incidents.collecting.quiet_days import with_quiet_days
+from tests.diagnosis.observations.test_walk import ALERTED, FAILING, TIMES, moved
 
 ERRORS = AlertSignal("HighErrorRate", "proxy", ALERTED, series=FAILING.metrics[0], threshold=0.1, direction="above")
 TODAY = replace(

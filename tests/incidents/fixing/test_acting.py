@@ -4,13 +4,13 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.actions.gate import Refused
-from incident_commander.agents import communication
-from incident_commander.domain.plan import Ended
-from incident_commander.domain.ports import ActionFailed, OutcomeUnknown
-from incident_commander.response.actions import ASK_AGAIN_AFTER
+from incident_commander.core.fixes.plan import Ended
+from incident_commander.core.ports import ActionFailed, OutcomeUnknown
+from incident_commander.fixes.agents import communication
+from incident_commander.fixes.policy.gate import Refused
+from incident_commander.incidents.fixing.actions import ASK_AGAIN_AFTER
 
-from .scripted import CATALOGUE, ORDERS, SCALED, ScriptedIncident, plan, scripted_incident
+from ..scripted import CATALOGUE, ORDERS, SCALED, ScriptedIncident, plan, scripted_incident
 
 NEVER = OutcomeUnknown("the answer was lost; look at orders")
 

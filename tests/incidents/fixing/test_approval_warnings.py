@@ -1,12 +1,11 @@
 """A plan's warnings are in view wherever a person approves the plan."""
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.response.pending_approval import pending_approval
-from incident_commander.response.slack.message import question
-from incident_commander.views.operator import approval_row
-
-from ..views.pages.test_questions import awaiting_approval
+from incident_commander.core.record import IncidentRecord
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.incidents.fixing.pending_approval import pending_approval
+from incident_commander.incidents.slack.message import question
+from incident_commander.web.views.operator import approval_row
+from tests.web.views.pages.test_questions import awaiting_approval
 
 WARNING = "Terraform manages core-db and may undo a manual fix."
 

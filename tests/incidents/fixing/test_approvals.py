@@ -11,21 +11,22 @@ import pytest
 from dbos import DBOS
 from dbos import error as dbos_error
 
-from incident_commander.actions.catalogue import OutOfBounds
-from incident_commander.composition import Commander
-from incident_commander.domain.base import Digest, IncidentId, RunId
-from incident_commander.domain.plan import Argument
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.response import approvals, lifecycle
-from incident_commander.response.approvals import NotAwaiting, given_before
-from incident_commander.response.pending_approval import PendingApproval
-from incident_commander.views.timeline import timeline_row
+from incident_commander.core.base import Digest, IncidentId, RunId
+from incident_commander.core.fixes.plan import Argument
+from incident_commander.core.record import IncidentRecord
+from incident_commander.fixes.catalogue import OutOfBounds
+from incident_commander.incidents import lifecycle
+from incident_commander.incidents.fixing import approvals
+from incident_commander.incidents.fixing.approvals import NotAwaiting, given_before
+from incident_commander.incidents.fixing.pending_approval import PendingApproval
+from incident_commander.server.composition import Commander
+from incident_commander.web.views.incident.timeline import timeline_row
+from tests.core.store.databases import Home, sqlite_home
+from tests.fixes.consensus.ballot_box import NOW
+from tests.fixes.sites import approval
 
-from ..actions.sites import approval
-from ..consensus.ballot_box import NOW
-from ..store.databases import Home, sqlite_home
-from .scripted import CATALOGUE, ORDERS, plan, scripted_incident
-from .serving import commander, ended, first
+from ..scripted import CATALOGUE, ORDERS, plan, scripted_incident
+from ..serving import commander, ended, first
 
 pytestmark = pytest.mark.usefixtures("processes")
 
@@ -261,7 +262,7 @@ def test_a_question_expires_also_while_nothing_runs_and_is_not_answered_then(
 async def test_a_question_that_nobody_answers_expires_and_a_person_is_told(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("incident_commander.response.lifecycle._LISTEN", timedelta(milliseconds=50))
+    monkeypatch.setattr("incident_commander.incidents.lifecycle._LISTEN", timedelta(milliseconds=50))
     async with commander(sqlite_home(tmp_path), approval_wait_hours=0.0001) as serving:
         run = await serving.operations.start_scenario(SCENARIO, SEED, approver="person")
 

@@ -4,16 +4,16 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from incident_commander.paging.decisions.teams import Responder
-from incident_commander.response.approvals import Approvals
-from incident_commander.response.assignment import take
-from incident_commander.response.stage_context import load_record
+from incident_commander.incidents.fixing.approvals import Approvals
+from incident_commander.incidents.people.assignment import take
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.oncall.decisions.teams import Responder
+from tests.conclusions import cause, conclude
+from tests.fixes.consensus.ballot_box import INCIDENT
+from tests.fixes.sites import approval
 
-from ..actions.sites import approval
-from ..conclusions import cause, conclude
-from ..consensus.ballot_box import INCIDENT
-from .scripted import CATALOGUE, plan, scripted_incident
-from .test_disagreement import trust_fully
+from ..model.test_disagreement import trust_fully
+from ..scripted import CATALOGUE, plan, scripted_incident
 
 
 @pytest.mark.parametrize(("before", "after"), [("", "Ada"), ("Ben", "Ben")])
@@ -22,7 +22,7 @@ async def test_an_approval_acknowledges_but_never_takes_over(tmp_path, monkeypat
         await approvals.answer(INCIDENT, asked.plan, answer, "Ada", "why", responder=Responder("Ada", (), services))
         return (await load_record(world.database, INCIDENT)).incident.taken_by
 
-    monkeypatch.setattr("incident_commander.response.stages.refusal", lambda *_: "")
+    monkeypatch.setattr("incident_commander.incidents.stages.refusal", lambda *_: "")
     async with scripted_incident(tmp_path, answered=approval(plan(), scope="class")) as world:
         await trust_fully(world)
         await conclude(world.database, INCIDENT, cause())

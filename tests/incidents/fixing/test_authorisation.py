@@ -2,13 +2,12 @@
 
 import pytest
 
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.plan import Authorisation, CheckOutcome, Plan
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.response.authorisation import policy_refusal, refusal
-
-from ..actions.sites import approval
-from ..ui.story import BEGAN, DIAGNOSIS, DO_NOTHING, POOL_CHECK, RAISE_POOL, RECEIPT, events, incident
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.fixes.plan import Authorisation, CheckOutcome, Plan
+from incident_commander.core.record import IncidentRecord
+from incident_commander.incidents.fixing.authorisation import policy_refusal, refusal
+from tests.fixes.sites import approval
+from tests.web.ui.story import BEGAN, DIAGNOSIS, DO_NOTHING, POOL_CHECK, RAISE_POOL, RECEIPT, events, incident
 
 PROPOSED = ("plans.proposed", "resolution", {"plans": [RAISE_POOL.model_dump(mode="json")]}, 10.0)
 LARGER = RAISE_POOL.model_copy(

@@ -9,36 +9,36 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from incident_commander.access import Operator
-from incident_commander.access.rights import Rights
-from incident_commander.actions.hosts.executor import HostExecutor
-from incident_commander.actions.hosts.states import HostServices
-from incident_commander.agents import communication
-from incident_commander.domain.telemetry import Snapshot
-from incident_commander.paging.incident_text import next_step
-from incident_commander.response import stages
-from incident_commander.response.authorisation import not_approved
-from incident_commander.response.file_diffs import diffs_for
-from incident_commander.response.pending_approval import pending_approval
-from incident_commander.response.people import orders
-from incident_commander.response.people.requests import OrderAsked
-from incident_commander.response.slack.message import proposal_notice, question
-from incident_commander.response.snapshots import load_snapshot
-from incident_commander.response.stage_context import open_context
-from incident_commander.response.workers import Workers
-from incident_commander.store.manual_changes import NotPossible
-from incident_commander.ui.ops.approvals import approvals
-from incident_commander.views.card.content import summary_of_record
-from incident_commander.views.file_diffs import diff_row
-from incident_commander.views.operator import approval_row
+from incident_commander.core.access import Operator
+from incident_commander.core.access.rights import Rights
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.telemetry import Snapshot
+from incident_commander.fixes.agents import communication
+from incident_commander.incidents import stages
+from incident_commander.incidents.collecting.file_diffs import diffs_for
+from incident_commander.incidents.collecting.snapshots import load_snapshot
+from incident_commander.incidents.fixing.authorisation import not_approved
+from incident_commander.incidents.fixing.pending_approval import pending_approval
+from incident_commander.incidents.people import orders
+from incident_commander.incidents.people.requests import OrderAsked
+from incident_commander.incidents.slack.message import proposal_notice, question
+from incident_commander.incidents.stage_context import open_context
+from incident_commander.incidents.workers import Workers
+from incident_commander.oncall.incident_text import next_step
+from incident_commander.platforms.hosts.actions.executor import HostExecutor
+from incident_commander.platforms.hosts.actions.states import HostServices
+from incident_commander.web.ui.ops.incident.approvals import approvals
+from incident_commander.web.views.card.content import summary_of_record
+from incident_commander.web.views.incident.file_diffs import diff_row
+from incident_commander.web.views.operator import approval_row
+from tests.core.store.databases import incident, opened
+from tests.fixes.agents.cases import case_of
+from tests.fixes.consensus.ballot_box import INCIDENT, NOW
+from tests.fixes.sites import approval
+from tests.platforms.hosts.actions.scripted_probe import ScriptedFleet, ScriptedProbe
+from tests.platforms.hosts.actions.test_plans import BEGAN, DIFF, EDIT, PATH, host, observed, probe_signal
 
-from ..actions.hosts.scripted_probe import ScriptedFleet, ScriptedProbe
-from ..actions.sites import approval
-from ..agents.cases import case_of
-from ..agents.test_host_fixes import BEGAN, DIFF, EDIT, PATH, host, observed, probe_signal
-from ..consensus.ballot_box import INCIDENT, NOW
-from ..store.databases import incident, opened
-from .scripted import CATALOGUE, Gauges, Hands, ScriptedIncident, StillClock
+from ..scripted import CATALOGUE, Gauges, Hands, ScriptedIncident, StillClock
 
 pytestmark = pytest.mark.usefixtures("processes")
 

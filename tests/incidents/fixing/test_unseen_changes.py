@@ -4,16 +4,15 @@ import random
 
 import pytest
 
-from incident_commander.agents.model_fixes import possible_fixes
-from incident_commander.domain.hosts import Restore
-from incident_commander.domain.restore_diffs import build_restore
-from incident_commander.domain.texts.unseen_changes import find_unseen_warnings
-from incident_commander.hosts import probe
-from incident_commander.response.file_diffs import FileDiff
-from incident_commander.views.file_diffs import diff_row
-
-from ..agents.cases import case_of
-from ..agents.test_host_fixes import CATALOGUE, EDIT, cause, host, observed, proposed
+from incident_commander.core.fixes.restore_diffs import build_restore
+from incident_commander.core.hosts import Restore
+from incident_commander.core.texts.unseen_changes import find_unseen_warnings
+from incident_commander.fixes.from_model import possible_fixes
+from incident_commander.incidents.collecting.file_diffs import FileDiff
+from incident_commander.platforms.hosts import probe
+from incident_commander.web.views.incident.file_diffs import diff_row
+from tests.fixes.agents.cases import case_of
+from tests.platforms.hosts.actions.test_plans import CATALOGUE, EDIT, cause, host, observed, proposed
 
 NETWORKS = [f"10.{number // 250}.{number % 250}.0/24" for number in range(2000)]
 

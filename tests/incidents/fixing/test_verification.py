@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.plan import Action, Check, Receipt
-from incident_commander.response.stage_context import load_record
+from incident_commander.core.fixes.plan import Action, Check, Receipt
+from incident_commander.incidents.stage_context import load_record
+from tests.fixes.consensus.ballot_box import INCIDENT
 
-from ..consensus.ballot_box import INCIDENT
-from .scripted import GUARD, PROMISE, Hands, ScriptedIncident, plan, scripted_incident
+from ..scripted import GUARD, PROMISE, Hands, ScriptedIncident, plan, scripted_incident
 from .test_acting import reason, titles
 
 

@@ -2,11 +2,11 @@
 
 from decimal import Decimal
 
-from incident_commander.domain.event import NewEvent
-from incident_commander.domain.labels import CauseLabel
-from incident_commander.domain.model_investigation import Conclusion, ModelInvestigation, Step, SuggestedCause
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.usage import UNPRICED, Cost, Usage
+from incident_commander.core.diagnosis.labels import CauseLabel
+from incident_commander.core.event import NewEvent
+from incident_commander.core.llm.investigation import Conclusion, ModelInvestigation, Step, SuggestedCause
+from incident_commander.core.llm.usage import UNPRICED, Cost, Usage
+from incident_commander.core.provenance import Provenance
 
 from .ledgers import at, event
 

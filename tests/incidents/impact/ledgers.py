@@ -5,18 +5,18 @@ from itertools import count
 
 import numpy as np
 
-from incident_commander.business.cost_file import read_costs
-from incident_commander.business.facts import Amounts, History
-from incident_commander.business.periods import period_of
-from incident_commander.business.results import Results, results_of
-from incident_commander.domain.base import IncidentId, JsonObject, ServiceName, Value
-from incident_commander.domain.event import INSTALLATION, EventKind, NewEvent
-from incident_commander.domain.impact import Assessment, Range, ServiceImpact
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.record import Comparison
-from incident_commander.domain.telemetry import MetricSeries, Window
-from incident_commander.store import Database
-from incident_commander.store.milestones import Milestone
+from incident_commander.core.base import IncidentId, JsonObject, ServiceName, Value
+from incident_commander.core.event import INSTALLATION, EventKind, NewEvent
+from incident_commander.core.impact import Assessment, Range, ServiceImpact
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.record import Comparison
+from incident_commander.core.store import Database
+from incident_commander.core.store.repositories.milestones import Milestone
+from incident_commander.core.telemetry import MetricSeries, Window
+from incident_commander.incidents.impact.cost_file import read_costs
+from incident_commander.incidents.impact.facts import Amounts, History
+from incident_commander.incidents.impact.periods import period_of
+from incident_commander.incidents.impact.results import Results, results_of
 
 START = datetime(2026, 11, 2, 9, 0, tzinfo=UTC)
 COST_FILE = """service,item,low,high,currency,source

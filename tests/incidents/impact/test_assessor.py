@@ -6,20 +6,20 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.business.assessor import Assessor
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.event import NewEvent
-from incident_commander.domain.health import HealthRow
-from incident_commander.domain.impact import NOTHING, Assessment, Costs, Range
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import MetricSeries
-from incident_commander.store import Database
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import NewEvent
+from incident_commander.core.health import HealthRow
+from incident_commander.core.impact import NOTHING, Assessment, Costs, Range
+from incident_commander.core.incident import Incident
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import MetricSeries
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.impact.assessor import Assessor
 from incident_commander.telemetry.unconfigured import live_environment
+from tests.core.store.databases import opened, sqlite_home
 
-from ..response.serving import commander, ended, first, handed_over, post
-from ..store.databases import opened, sqlite_home
+from ..serving import commander, ended, first, handed_over, post
 from .ledgers import COST_FILE, COSTS, at, event, series, status, write
 
 METRICS = (

@@ -8,7 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.business.cost import (
+from incident_commander.core.practice import Course, Courses, Flow
+from incident_commander.incidents.impact.cost import (
     NoPrice,
     cumulative_failed,
     cumulative_usd,
@@ -16,7 +17,6 @@ from incident_commander.business.cost import (
     reached,
     total_usd,
 )
-from incident_commander.domain.practice import Course, Courses, Flow
 
 PRICES = {"usd_per_failed_request": 0.02, "usd_per_slow_request": 0.005}
 

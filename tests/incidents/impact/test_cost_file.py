@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.business.cost_file import CostFileError, load_costs, read_costs
-from incident_commander.domain.impact import Range
-from incident_commander.domain.spreadsheet import BadSheet
+from incident_commander.core.impact import Range
+from incident_commander.core.spreadsheet import BadSheet
+from incident_commander.incidents.impact.cost_file import CostFileError, load_costs, read_costs
 
 from .ledgers import COST_FILE, COSTS
 
@@ -69,7 +69,7 @@ def test_another_currency_needs_its_rate_and_is_converted() -> None:
 
 
 def test_the_example_of_the_docs_is_valid() -> None:
-    page = (Path(__file__).parents[2] / "docs/how-to/impact.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/how-to/impact.md").read_text()
     example = textwrap.dedent(page.split("```csv\n")[1].split("```")[0])
     assert len(read_costs(example.encode()).prices) == len(example.splitlines()) - 1
 

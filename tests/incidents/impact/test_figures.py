@@ -4,16 +4,16 @@ from typing import get_args
 
 import pytest
 
-from incident_commander.business.facts import Amounts
-from incident_commander.business.periods import BadPeriod, period_of
-from incident_commander.business.results import EnvironmentResults, LedgerResults
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.event import INSTALLATION, NewEvent
-from incident_commander.domain.findings import Prediction
-from incident_commander.domain.impact import Costs, Range
-from incident_commander.views.results import trend_rows
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Prediction
+from incident_commander.core.event import INSTALLATION, NewEvent
+from incident_commander.core.impact import Costs, Range
+from incident_commander.incidents.impact.facts import Amounts
+from incident_commander.incidents.impact.periods import BadPeriod, period_of
+from incident_commander.incidents.impact.results import EnvironmentResults, LedgerResults
+from incident_commander.web.views.results import trend_rows
+from tests.core.store.databases import Home, opened
 
-from ..store.databases import Home, opened
 from .ledgers import START, at, compared, costs_set, event, incident, priced, results, status, write
 
 DAY = 24 * 60

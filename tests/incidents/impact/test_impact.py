@@ -6,10 +6,10 @@ from math import nan
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.business.cost_file import read_costs
-from incident_commander.business.impact import Concurrent, Fix, Outage, assess
-from incident_commander.domain.impact import NOTHING, Costs, Price, Range
-from incident_commander.domain.telemetry import MetricSeries, Window
+from incident_commander.core.impact import NOTHING, Costs, Price, Range
+from incident_commander.core.telemetry import MetricSeries, Window
+from incident_commander.incidents.impact.cost_file import read_costs
+from incident_commander.incidents.impact.impact import Concurrent, Fix, Outage, assess
 
 from .ledgers import COST_FILE, COSTS, at, series
 

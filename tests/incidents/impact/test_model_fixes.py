@@ -2,13 +2,13 @@
 
 import pytest
 
-from incident_commander.business.periods import period_of
-from incident_commander.business.results import LedgerResults
-from incident_commander.views.model.record import model_record_row
+from incident_commander.incidents.impact.periods import period_of
+from incident_commander.incidents.impact.results import LedgerResults
+from incident_commander.web.views.model.record import model_record_row
+from tests.fixes.consensus.ballot_box import INCIDENT
 
-from ..consensus.ballot_box import INCIDENT
-from ..response.scripted import SCALED
-from ..response.test_proposals import desk, idle
+from ..model.test_proposals import desk, idle
+from ..scripted import SCALED
 from .investigated import call
 from .ledgers import START, event, status, write
 

@@ -6,18 +6,18 @@ import pytest
 from sqlalchemy import Engine
 from sqlalchemy import event as engine_events
 
-from incident_commander.business.model_record import MAX_CORRECTED_INCIDENTS
-from incident_commander.business.periods import period_of
-from incident_commander.business.results import LedgerResults
-from incident_commander.domain.event import NewEvent
-from incident_commander.domain.incident import TEST_SOURCE
-from incident_commander.domain.labels import StatedFault
-from incident_commander.views.model.record import RecordFigure, model_record_row
+from incident_commander.core.diagnosis.labels import StatedFault
+from incident_commander.core.event import NewEvent
+from incident_commander.core.incident import TEST_SOURCE
+from incident_commander.incidents.impact.model_record import MAX_CORRECTED_INCIDENTS
+from incident_commander.incidents.impact.periods import period_of
+from incident_commander.incidents.impact.results import LedgerResults
+from incident_commander.web.views.model.record import RecordFigure, model_record_row
+from tests.core.store import databases
+from tests.core.store.databases import Home, opened
+from tests.web.api.conftest import served
+from tests.web.api.served import Served
 
-from ..api.conftest import served
-from ..api.served import Served
-from ..store import databases
-from ..store.databases import Home, opened
 from .investigated import MODEL_TEXT, call, cause, concluded, investigated, labelled
 from .ledgers import START, event, incident, results, write
 from .test_same_figures import HOSTILE, REPORT, tab

@@ -9,25 +9,25 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from incident_commander.api import probes
-from incident_commander.business.periods import period_of
-from incident_commander.business.results import LedgerResults, Results
-from incident_commander.domain.event import NewEvent
-from incident_commander.domain.impact import Range
-from incident_commander.domain.texts.wording import between, whole_usd
-from incident_commander.operating.cloudwatch.metrics import publish
-from incident_commander.ui.demo.assumptions import in_force
-from incident_commander.ui.demo.frames import Played
-from incident_commander.views.markdown import as_html
-from incident_commander.views.ops import OpsView
-from incident_commander.views.pages.address import Address
-from incident_commander.views.pages.reading import Pages
+from incident_commander.core.event import NewEvent
+from incident_commander.core.impact import Range
+from incident_commander.core.texts.wording import between, whole_usd
+from incident_commander.incidents.impact.periods import period_of
+from incident_commander.incidents.impact.results import LedgerResults, Results
+from incident_commander.server.operating.cloudwatch.metrics import publish
+from incident_commander.web.api import probes
+from incident_commander.web.ui.demo.assumptions import in_force
+from incident_commander.web.ui.demo.frames import Played
+from incident_commander.web.views.markdown import as_html
+from incident_commander.web.views.ops import OpsView
+from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.loading import Pages
+from tests.core.store.databases import Home, opened, tamper
+from tests.web.api.acting import ACTING
+from tests.web.api.conftest import served
+from tests.web.api.served import Served
+from tests.web.ui.recorded import FILES, kept
 
-from ..api.acting import ACTING
-from ..api.conftest import served
-from ..api.served import Served
-from ..store.databases import Home, opened, tamper
-from ..ui.recorded import FILES, kept
 from .ledgers import START, compared, costs_set, incident, priced, write
 
 __all__ = ["served"]
@@ -172,7 +172,7 @@ async def test_the_report_says_what_is_open_and_titles_stay_text(served: Served)
 
 
 async def test_the_same_ledger_gives_the_same_results_however_it_was_read(home: Home, monkeypatch) -> None:
-    monkeypatch.setattr("incident_commander.business.results._EVENTS_AT_ONCE", 4)
+    monkeypatch.setattr("incident_commander.incidents.impact.results._EVENTS_AT_ONCE", 4)
     period = period_of("2026-11", START)
     async with opened(home) as database:
         running = LedgerResults(database)

@@ -8,24 +8,24 @@ import httpx
 import numpy as np
 import pytest
 
-from incident_commander.business.assessor import Assessor
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.event import NewEvent
-from incident_commander.domain.telemetry import MetricSeries
-from incident_commander.domain.texts.wording import duration, whole_usd
-from incident_commander.domain.times import incident_times
-from incident_commander.ui.demo.assumptions import in_force
-from incident_commander.ui.demo.frames import Played
-from incident_commander.ui.demo.view import demo_view
-from incident_commander.views.pages.address import Address
-from incident_commander.views.pages.reading import Pages
-from incident_commander.views.recording.analytics import analytics_view
-from incident_commander.views.recording.picture.view import picture_view
+from incident_commander.core.base import ServiceName
+from incident_commander.core.event import NewEvent
+from incident_commander.core.telemetry import MetricSeries
+from incident_commander.core.texts.wording import duration, whole_usd
+from incident_commander.core.times import incident_times
+from incident_commander.incidents.impact.assessor import Assessor
+from incident_commander.web.ui.demo.assumptions import in_force
+from incident_commander.web.ui.demo.frames import Played
+from incident_commander.web.ui.demo.view import demo_view
+from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.loading import Pages
+from incident_commander.web.views.recording.analytics import analytics_view
+from incident_commander.web.views.recording.picture.view import picture_view
+from tests.core.access.team import team_in
+from tests.core.store.databases import sqlite_home
+from tests.web.ui.recorded import kept
 
-from ..access.team import team_in
-from ..response.serving import commander, ended, first, handed_over, post
-from ..store.databases import sqlite_home
-from ..ui.recorded import kept
+from ..serving import commander, ended, first, handed_over, post
 from .ledgers import COST_FILE, write
 from .test_assessor import recorded
 

@@ -6,11 +6,10 @@ from decimal import Decimal
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.business.usage import Call, CallFigures, UsageFigures, nearest_rank, usage_figures
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.usage import FREE, UNPRICED, Cost, Usage
-
-from ..api.used import AT, LISTED, called
+from incident_commander.core.llm.usage import FREE, UNPRICED, Cost, Usage
+from incident_commander.core.provenance import Provenance
+from incident_commander.incidents.impact.usage import Call, CallFigures, UsageFigures, nearest_rank, usage_figures
+from tests.web.api.used import AT, LISTED, called
 
 DEAR = Cost(usd=Decimal("0.00375"), price="listed", basis="genai-prices 0.2.3")
 LOCAL = Provenance(kind="live", source="local")

@@ -6,16 +6,16 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.agents.postmortem import plain
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.memory import Cause
-from incident_commander.reasoning.setup import Document
-from incident_commander.response.knowledge import articles, write
-from incident_commander.response.memory import LocalMemory
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.memory import Cause
+from incident_commander.incidents.learning.knowledge import articles, write
+from incident_commander.incidents.learning.memory import LocalMemory
+from incident_commander.incidents.postmortem import plain
+from incident_commander.llm.setup import Document
+from tests.core.store.databases import Home
+from tests.server.cli.test_mistakes import run
 
-from ..cli.test_mistakes import run
-from ..store.databases import Home
-from .serving import begun, commander, ended, handed_over, post
+from ..serving import begun, commander, ended, handed_over, post
 
 LABELS = {
     "alertname": "Bearer abcdefghijklm~nopqrstu of ops@example.com",

@@ -6,27 +6,27 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.analysis.root_cause.evidence import Row
-from incident_commander.analysis.weights import shipped_weights
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.findings import Diagnosis, Hypothesis, Location
-from incident_commander.domain.memory import Cause
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.response.learning import labels
-from incident_commander.response.learning.examples import keep_rows
-from incident_commander.response.learning.service import Learning
-from incident_commander.response.memory import LocalMemory
-from incident_commander.store import Database
-from incident_commander.store.manual_changes import NotPossible, append
-from incident_commander.views.learning import label_view, learning_view
-from incident_commander.views.reports.postmortems import postmortem_of
-from tests.analysis.memories import remembered
-from tests.api.acting import ACTING
-from tests.api.operations import MockedOperations
-from tests.api.served import api_over, assert_refused, client_of
-from tests.cli.test_mistakes import run
-from tests.response.scripted import INCIDENT, NOW, scripted_incident
-from tests.store.databases import Home, incident, opened, url_of
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis, Location
+from incident_commander.core.diagnosis.memory import Cause
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.diagnosis.root_cause.evidence import Row
+from incident_commander.diagnosis.weights import shipped_weights
+from incident_commander.incidents.learning import labels
+from incident_commander.incidents.learning.examples import keep_rows
+from incident_commander.incidents.learning.memory import LocalMemory
+from incident_commander.incidents.learning.service import Learning
+from incident_commander.web.views.incident.learning import label_view, learning_view
+from incident_commander.web.views.reports.postmortems import postmortem_of
+from tests.core.store.databases import Home, incident, opened, url_of
+from tests.diagnosis.memories import remembered
+from tests.incidents.scripted import INCIDENT, NOW, scripted_incident
+from tests.server.cli.test_mistakes import run
+from tests.web.api.acting import ACTING
+from tests.web.api.operations import MockedOperations
+from tests.web.api.served import api_over, assert_refused, client_of
 
 ONE = IncidentId("inc-1")
 MISLEADING, TELLING = [rule for rule, weight in shipped_weights().items() if 1 <= weight <= 3][:2]

@@ -6,24 +6,24 @@ from unittest.mock import Mock
 
 import pytest
 
-from incident_commander.analysis.weights import shipped_weights
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.model_investigation import ModelInvestigation
-from incident_commander.replay.incident_case import stated_cause
-from incident_commander.response.learning.service import Learning
-from incident_commander.response.memory import LocalMemory
-from incident_commander.store import Database
-from incident_commander.store.manual_changes import NotPossible, append
-from incident_commander.ui.ops import commands
-from incident_commander.views.learning import CorrectionForm, label_view
-from incident_commander.views.reports.postmortems import postmortem_of
-from tests.analysis.memories import remembered
-from tests.api.acting import ACTING
-from tests.api.operations import MockedOperations
-from tests.api.served import api_over, client_of
-from tests.business.investigated import MODEL_TEXT, cause, concluded
-from tests.cli.test_mistakes import run
-from tests.store.databases import opened
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.llm.investigation import ModelInvestigation
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.diagnosis.weights import shipped_weights
+from incident_commander.incidents.export.incident_case import stated_cause
+from incident_commander.incidents.learning.memory import LocalMemory
+from incident_commander.incidents.learning.service import Learning
+from incident_commander.web.ui.ops.incident import commands
+from incident_commander.web.views.incident.learning import CorrectionForm, label_view
+from incident_commander.web.views.reports.postmortems import postmortem_of
+from tests.core.store.databases import opened
+from tests.diagnosis.memories import remembered
+from tests.incidents.impact.investigated import MODEL_TEXT, cause, concluded
+from tests.server.cli.test_mistakes import run
+from tests.web.api.acting import ACTING
+from tests.web.api.operations import MockedOperations
+from tests.web.api.served import api_over, client_of
 
 from .test_learning import FOUND, MISLEADING, ONE, ORDERS, diagnosed, installed_in, local, record_of
 

@@ -4,18 +4,18 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.analysis.learning.similar_incidents import LIMIT
-from incident_commander.domain.base import IncidentId, RunId
-from incident_commander.domain.event import INSTALLATION
-from incident_commander.domain.memory import MemoryMode, Remembered
-from incident_commander.response.memory import LocalMemory, NotRemembered
-from incident_commander.store import Database
-from incident_commander.views.memory import memory_views
-from incident_commander.views.timeline import timeline_row
+from incident_commander.core.base import IncidentId, RunId
+from incident_commander.core.diagnosis.memory import MemoryMode, Remembered
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.store import Database
+from incident_commander.diagnosis.learning.similar_incidents import LIMIT
+from incident_commander.incidents.learning.memory import LocalMemory, NotRemembered
+from incident_commander.web.views.incident.timeline import timeline_row
+from incident_commander.web.views.memory import memory_views
+from tests.core.store.databases import Home, opened
+from tests.diagnosis.memories import LEAK, LOOKS, OVERLOAD, remembered
 
-from ..analysis.memories import LEAK, LOOKS, OVERLOAD, remembered
-from ..store.databases import Home, opened
-from .serving import begun, commander, ended
+from ..serving import begun, commander, ended
 
 ONE, TWO = RunId("run-1"), RunId("run-2")
 

@@ -7,8 +7,7 @@ from typing import Literal
 
 import pytest
 
-from incident_commander.agents import detection
-from incident_commander.domain.reasoning import (
+from incident_commander.core.llm.requests import (
     AiAnswers,
     Answered,
     Asked,
@@ -19,23 +18,23 @@ from incident_commander.domain.reasoning import (
     SeverityOpinion,
     Situation,
 )
-from incident_commander.domain.telemetry import Change
-from incident_commander.reasoning.ai_services import AiServices, AiSettings
-from incident_commander.reasoning.costs.budget import Budget, Limits
-from incident_commander.reasoning.costs.prices import load_prices
-from incident_commander.reasoning.costs.usage_ledger import UsageLedger
-from incident_commander.reasoning.embedding import Embedding
-from incident_commander.reasoning.guarding import Guarding
-from incident_commander.reasoning.knowledge import KnowledgeBase
-from incident_commander.reasoning.model_tasks import ModelTasks
-from incident_commander.reasoning.reasoner import LOCAL, Reasoner
-from incident_commander.reasoning.remembering import Remembering
-from incident_commander.reasoning.router import Latencies
-from incident_commander.response.ai_advisor import AiAdvisor
-from incident_commander.store import Database
-
-from ..agents.shop import CHECKOUT, LEAKING, NOW
-from ..store.databases import opened
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import Change
+from incident_commander.fixes.agents import detection
+from incident_commander.incidents.model.advisor import AiAdvisor
+from incident_commander.llm.ai_services import AiServices, AiSettings
+from incident_commander.llm.costs.budget import Budget, Limits
+from incident_commander.llm.costs.prices import load_prices
+from incident_commander.llm.costs.usage_ledger import UsageLedger
+from incident_commander.llm.guarding import Guarding
+from incident_commander.llm.model_tasks import ModelTasks
+from incident_commander.llm.reasoner import LOCAL, Reasoner
+from incident_commander.llm.retrieval.embedding import Embedding
+from incident_commander.llm.retrieval.knowledge import KnowledgeBase
+from incident_commander.llm.retrieval.remembering import Remembering
+from incident_commander.llm.router import Latencies
+from tests.core.store.databases import opened
+from tests.fixes.agents.shop import CHECKOUT, LEAKING, NOW
 
 
 class Broken:

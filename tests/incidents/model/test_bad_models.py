@@ -4,12 +4,12 @@ import asyncio
 
 import pytest
 
-from incident_commander.domain.model_proposals import proposal_outcomes
+from incident_commander.core.llm.proposals import proposal_outcomes
+from tests.llm.model_server import hanging, model_server
+from tests.llm.scripted import answer, choosing, inventing, looping, misreading
+from tests.running import wait_until
 
-from ..reasoning.model_server import hanging, model_server
-from ..reasoning.scripted import answer, choosing, inventing, looping, misreading
-from ..running import wait_until
-from .serving import ended, handed_over, post
+from ..serving import ended, handed_over, post
 from .test_model_investigations import ALERT, PLANTED, Mill, investigated, serving_with
 from .test_proposed_fix import LeakingMill, blaming_a_leak, requested
 

@@ -5,23 +5,23 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from incident_commander.actions.authority import MODEL_RULE, with_disagreement
-from incident_commander.domain.model_opinion import opinion_of
-from incident_commander.domain.plan import Authorisation
-from incident_commander.response.approvals import Approvals, NotAwaiting
-from incident_commander.response.people.requests import OrderAsked
-from incident_commander.response.stage_context import load_record
+from incident_commander.core.fixes.plan import Authorisation
+from incident_commander.core.llm.opinion import opinion_of
+from incident_commander.fixes.policy.authority import MODEL_RULE, with_disagreement
+from incident_commander.incidents.fixing.approvals import Approvals, NotAwaiting
+from incident_commander.incidents.people.requests import OrderAsked
+from incident_commander.incidents.stage_context import load_record
 from incident_commander.telemetry.unconfigured import live_environment
+from tests.conclusions import UNMONITORED, cause, conclude, concluded, diagnose, has_model_text
+from tests.core.store.databases import sqlite_home
+from tests.fixes.agents.shop import OVERLOADED
+from tests.fixes.consensus.ballot_box import INCIDENT
+from tests.fixes.sites import Hands, approval
+from tests.web.ui import story
 
-from ..actions.sites import Hands, approval
-from ..agents.shop import OVERLOADED
-from ..conclusions import UNMONITORED, cause, conclude, concluded, diagnose, has_model_text
-from ..consensus.ballot_box import INCIDENT
-from ..store.databases import sqlite_home
-from ..ui import story
-from .scripted import ALLOWED, CATALOGUE, SCALED, plan, scripted_incident
-from .serving import first, post
-from .test_recheck import LABELS, POLICY, Watched
+from ..scripted import ALLOWED, CATALOGUE, SCALED, plan, scripted_incident
+from ..serving import first, post
+from ..test_recheck import LABELS, POLICY, Watched
 
 DISPUTE = opinion_of(concluded(cause()), story.DIAGNOSIS.cause)
 
@@ -83,7 +83,7 @@ async def test_an_action_that_has_started_is_verified_as_usual(tmp_path):
 
 
 async def test_the_request_and_the_ledger_say_why_and_an_answer_to_an_older_request_is_refused(tmp_path, monkeypatch):
-    monkeypatch.setattr("incident_commander.response.stages.refusal", lambda *_: "")
+    monkeypatch.setattr("incident_commander.incidents.stages.refusal", lambda *_: "")
     async with scripted_incident(tmp_path, answered=approval(plan(), scope="class")) as world:
         await trust_fully(world)
         await conclude(world.database, INCIDENT, cause())
@@ -124,7 +124,7 @@ async def test_after_a_late_disagreement_the_action_runs_only_on_a_persons_word(
     async def request():
         return next(iter(await operations.approvals.pending()), None)
 
-    monkeypatch.setattr("incident_commander.response.stages.register_checks", conclude_meanwhile)
+    monkeypatch.setattr("incident_commander.incidents.stages.register_checks", conclude_meanwhile)
     (policy := tmp_path / "policy.toml").write_text(POLICY.format("allow"))
     hands = Hands()
     monkeypatch.setattr(

@@ -6,18 +6,18 @@ from datetime import UTC, datetime
 import httpx
 import pytest
 
-from incident_commander.domain.hosts import HostState
-from incident_commander.domain.texts.model_texts import for_message
-from incident_commander.reasoning.chat import ToolUse
-from incident_commander.views.conversations import Asker
-from incident_commander.views.limited import record_for_messages
-from incident_commander.views.pages.incident_data import IncidentData
+from incident_commander.core.hosts import HostState
+from incident_commander.core.texts.model_texts import for_message
+from incident_commander.llm.chat import ToolUse
+from incident_commander.web.views.incident.conversations import Asker
+from incident_commander.web.views.limited import record_for_messages
+from incident_commander.web.views.pages.incident.data import IncidentData
+from tests.llm.model_server import model_server
+from tests.llm.scripted import answer
+from tests.platforms.hosts.actions.test_plans import EDIT, host
+from tests.web.api.acting import ACTING, TOKEN
 
-from ..agents.test_host_fixes import EDIT, host
-from ..api.acting import ACTING, TOKEN
-from ..reasoning.model_server import model_server
-from ..reasoning.scripted import answer
-from .serving import post
+from ..serving import post
 from .test_model_investigations import ALERT, Mill, investigated, serving_with
 
 pytestmark = pytest.mark.usefixtures("processes")
@@ -38,7 +38,7 @@ async def with_an_edited_host(seen, port, alerts):
 
 
 async def test_only_people_who_are_signed_in_see_what_a_model_quotes_from_a_diff(tmp_path, monkeypatch):
-    monkeypatch.setattr("incident_commander.response.observe.with_host_state", with_an_edited_host)
+    monkeypatch.setattr("incident_commander.incidents.collecting.observe.with_host_state", with_an_edited_host)
     (hosts_file := tmp_path / "hosts.toml").write_text("live = []")
     with model_server(quoting_the_diff) as model:
         async with serving_with(model, Mill(), tmp_path, operator_token=TOKEN, hosts_file=hosts_file) as serving:

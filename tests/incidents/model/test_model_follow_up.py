@@ -2,9 +2,9 @@
 
 import pytest
 
-from incident_commander.domain.plan import Receipt
-from incident_commander.domain.provenance import Provenance
-from incident_commander.response.model_follow_up import (
+from incident_commander.core.fixes.plan import Receipt
+from incident_commander.core.provenance import Provenance
+from incident_commander.incidents.model.follow_up import (
     MAX_AUTOMATIC,
     awaiting_evidence,
     conversation_so_far,
@@ -12,11 +12,10 @@ from incident_commander.response.model_follow_up import (
     explained_services,
     is_wanted,
 )
-
-from ..agents.shop import CHECKOUT, DATABASE, GATEWAY, Shop
-from ..conclusions import cause, concluded, events_of
-from ..ui import story
-from ..views.test_model_investigation import ROLLBACK, diagnosed, record
+from tests.conclusions import cause, concluded, events_of
+from tests.fixes.agents.shop import CHECKOUT, DATABASE, GATEWAY, Shop
+from tests.web.ui import story
+from tests.web.views.test_model_investigation import ROLLBACK, diagnosed, record
 
 DIAGNOSED = diagnosed(story.DIAGNOSIS)
 RECEIPT = Receipt(

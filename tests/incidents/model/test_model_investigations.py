@@ -11,28 +11,28 @@ from unittest.mock import AsyncMock
 import numpy as np
 import pytest
 
-from incident_commander.domain.model_investigation import INTERRUPTED
-from incident_commander.domain.reasoning import Answered, Asked, Guarded
-from incident_commander.domain.settings import Settings
-from incident_commander.domain.telemetry import AlertSignal, LogRecord, MetricSeries
-from incident_commander.onboarding.model_entry import ModelForm
-from incident_commander.reasoning.chat import ToolUse
-from incident_commander.reasoning.investigation.fix_choice import NO_EVIDENCE
-from incident_commander.reasoning.reasoner import LOCAL
-from incident_commander.response.model_follow_up import MOST_UNREQUESTED, is_wanted
-from incident_commander.response.model_investigations import screened
-from incident_commander.response.people.requests import OrderAsked
-from incident_commander.response.stage_context import load_record
+from incident_commander.core.llm.investigation import INTERRUPTED
+from incident_commander.core.llm.requests import Answered, Asked, Guarded
+from incident_commander.core.settings import Settings
+from incident_commander.core.telemetry import AlertSignal, LogRecord, MetricSeries
+from incident_commander.incidents.model.follow_up import MOST_UNREQUESTED, is_wanted
+from incident_commander.incidents.model.investigations import screened
+from incident_commander.incidents.people.requests import OrderAsked
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.llm.chat import ToolUse
+from incident_commander.llm.investigation.fix_choice import NO_EVIDENCE
+from incident_commander.llm.reasoner import LOCAL
 from incident_commander.telemetry.unconfigured import WallClock, live_environment
+from incident_commander.web.setup.model_entry import ModelForm
+from tests.core.store.databases import sqlite_home
+from tests.fixes.agents.shop import BROKE, CHECKOUT, Shop, deploy
+from tests.llm.model_server import HttpError, hanging, model_server
+from tests.llm.scripted import choosing, citing, looping
+from tests.loopback.receiver import receiving
+from tests.loopback.test_real_service import SECRET, runbook
+from tests.running import wait_until
 
-from ..agents.shop import BROKE, CHECKOUT, Shop, deploy
-from ..loopback.receiver import receiving
-from ..loopback.test_real_service import SECRET, runbook
-from ..reasoning.model_server import HttpError, hanging, model_server
-from ..reasoning.scripted import choosing, citing, looping
-from ..running import wait_until
-from ..store.databases import sqlite_home
-from .serving import commander, ended, first, handed_over, post
+from ..serving import commander, ended, first, handed_over, post
 
 pytestmark = pytest.mark.usefixtures("processes")
 

@@ -4,14 +4,13 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.domain.plan import ApprovalAnswer, Receipt
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.response.possible_fixes import runnable
+from incident_commander.core.fixes.plan import ApprovalAnswer, Receipt
+from incident_commander.core.record import IncidentRecord
+from incident_commander.incidents.model.possible_fixes import runnable
 from incident_commander.telemetry.unconfigured import live_environment
-
-from ..agents.shop import NOW, SIMULATED
-from ..reasoning.test_fix_choice import POSSIBLE, RESTART
-from ..ui import story
+from tests.fixes.agents.shop import NOW, SIMULATED
+from tests.llm.investigation.test_fix_choice import POSSIBLE, RESTART
+from tests.web.ui import story
 
 CONNECTED = replace(live_environment(None), executor=object())
 PROPOSED = ("plans.proposed", "resolution", {"plans": [story.json(RESTART.plan)]}, 1.0)

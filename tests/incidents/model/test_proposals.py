@@ -7,39 +7,39 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from incident_commander.actions.gate import Unauthorised
-from incident_commander.api.acknowledge import _to_approve
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.labels import CauseLabel
-from incident_commander.domain.manual import Order
-from incident_commander.domain.model_investigation import Citation, ModelFix
-from incident_commander.domain.model_proposals import proposal_outcomes
-from incident_commander.domain.plan import AgentOpinion
-from incident_commander.domain.texts.proposal_texts import about_one_fix
-from incident_commander.paging.decisions.addressing import recent_record
-from incident_commander.paging.decisions.history import History
-from incident_commander.paging.incident_text import body_of
-from incident_commander.response.approvals import Approvals, CannotRunNow, NotAwaiting, NotPermitted
-from incident_commander.response.manual import ManualControl
-from incident_commander.response.model_follow_up import is_wanted
-from incident_commander.response.proposals.answers import ProposalAnswers
-from incident_commander.response.proposals.permission import ProposalPermission
-from incident_commander.response.proposals.requests import MAX_PROPOSAL_AGE, ProposalRequests
-from incident_commander.response.slack.questions import SlackAsking
-from incident_commander.response.stage_context import open_context
-from incident_commander.store.manual_changes import append
-from incident_commander.store.paging import Fact
-from incident_commander.views.card.content import summary_of
-from incident_commander.views.card.html import approval_page
-from incident_commander.views.limited import record_within
-from incident_commander.views.model.suggestions import suggestions_view
-from incident_commander.views.operator import approval_rows
+from incident_commander.core.base import utc_now
+from incident_commander.core.diagnosis.labels import CauseLabel
+from incident_commander.core.fixes.manual import Order
+from incident_commander.core.fixes.plan import AgentOpinion
+from incident_commander.core.llm.investigation import Citation, ModelFix
+from incident_commander.core.llm.proposals import proposal_outcomes
+from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.repositories.paging import Fact
+from incident_commander.core.texts.proposal_texts import about_one_fix
+from incident_commander.fixes.policy.gate import Unauthorised
+from incident_commander.incidents.fixing.approvals import Approvals, CannotRunNow, NotAwaiting, NotPermitted
+from incident_commander.incidents.model.follow_up import is_wanted
+from incident_commander.incidents.people.manual import ManualControl
+from incident_commander.incidents.proposals.answers import ProposalAnswers
+from incident_commander.incidents.proposals.permission import ProposalPermission
+from incident_commander.incidents.proposals.requests import MAX_PROPOSAL_AGE, ProposalRequests
+from incident_commander.incidents.slack.questions import SlackAsking
+from incident_commander.incidents.stage_context import open_context
+from incident_commander.oncall.decisions.addressing import recent_record
+from incident_commander.oncall.decisions.history import History
+from incident_commander.oncall.incident_text import body_of
+from incident_commander.web.api.acknowledge import _to_approve
+from incident_commander.web.views.card.content import summary_of
+from incident_commander.web.views.card.html import approval_page
+from incident_commander.web.views.limited import record_within
+from incident_commander.web.views.model.suggestions import suggestions_view
+from incident_commander.web.views.operator import approval_rows
+from tests.conclusions import CITED, COMMAND, cause, concluded, events_of, has_model_text
+from tests.fixes.consensus.ballot_box import INCIDENT, NOW
+from tests.fixes.sites import approval, says
+from tests.web.ui.story import DIAGNOSIS, alert
 
-from ..actions.sites import approval, says
-from ..conclusions import CITED, COMMAND, cause, concluded, events_of, has_model_text
-from ..consensus.ballot_box import INCIDENT, NOW
-from ..ui.story import DIAGNOSIS, alert
-from .scripted import CATALOGUE, ORDERS, SCALED, ScriptedIncident, plan, scripted_incident
+from ..scripted import CATALOGUE, ORDERS, SCALED, ScriptedIncident, plan, scripted_incident
 
 RESTART = CATALOGUE.action("restart", ORDERS)
 OPINIONS = (
@@ -63,7 +63,7 @@ class Desk:
         self.approvals = Approvals(database, CATALOGUE, self.deliver, None, ProposalAnswers(database, permission))
 
     def policy(self, *decision, **how):
-        self.patch.setattr("tests.response.scripted.says", lambda _: says(*decision, **how))
+        self.patch.setattr("tests.incidents.scripted.says", lambda _: says(*decision, **how))
 
     def later(self, by):
         self.patch.setattr(self.world.database, "now", lambda: utc_now() + by)
@@ -115,7 +115,7 @@ class Desk:
 
 @pytest.fixture
 async def desk(tmp_path, monkeypatch):
-    monkeypatch.setattr("incident_commander.response.stages.refusal", lambda *_: "")
+    monkeypatch.setattr("incident_commander.incidents.stages.refusal", lambda *_: "")
     async with scripted_incident(tmp_path, answered=approval(plan(), answer="expired")) as world:
         world.clock.at = utc_now()
         found = Desk(world, monkeypatch)
@@ -191,7 +191,7 @@ async def test_the_kill_switch_a_silence_and_the_approvers_list_refuse_it_even_i
     await idle.stages.trust.throw_kill_switch(True, "Ben", "another migration")
     with pytest.raises(CannotRunNow, match="another migration"):
         await idle.answer(asked)
-    idle.patch.setattr("incident_commander.response.proposals.permission.is_silenced", AsyncMock(return_value=True))
+    idle.patch.setattr("incident_commander.incidents.proposals.permission.is_silenced", AsyncMock(return_value=True))
     with pytest.raises(NotAwaiting, match="silenced"):
         await idle.answer(asked)
     assert (await idle.pending(), (await idle.world.record()).latest("order.given")) == (asked, None)
@@ -361,7 +361,7 @@ async def test_it_shows_the_cause_the_measured_fact_and_the_dependent_services(i
 async def test_the_card_warns_an_approver_that_the_kill_switch_is_on(idle):
     await idle.model_proposes()
     await idle.stages.trust.throw_kill_switch(True, "Ben", "a migration")
-    idle.patch.setattr("incident_commander.api.acknowledge.may_approve", lambda *_: True)
+    idle.patch.setattr("incident_commander.web.api.acknowledge.may_approve", lambda *_: True)
     services = Mock(operations=Mock(approvals=idle.approvals, trust=idle.stages.trust))
     incident = (await idle.world.record()).incident
     options, warning = await _to_approve(services, Mock(), incident, Mock(), "Ada")

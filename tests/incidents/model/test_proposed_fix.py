@@ -7,26 +7,26 @@ from unittest.mock import AsyncMock
 import numpy as np
 import pytest
 
-from incident_commander.domain.ballot import VOTERS
-from incident_commander.domain.model_investigation import ModelFix
-from incident_commander.domain.model_proposals import proposal_outcomes
-from incident_commander.domain.telemetry import MetricSeries
-from incident_commander.response.stage_context import load_record
-from incident_commander.store.manual_changes import append
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.core.llm.investigation import ModelFix
+from incident_commander.core.llm.proposals import proposal_outcomes
+from incident_commander.core.store.manual_changes import append
+from incident_commander.core.telemetry import MetricSeries
+from incident_commander.incidents.stage_context import load_record
 from incident_commander.telemetry.unconfigured import live_environment
+from tests.conclusions import cause, concluded, events_of
+from tests.core.store.databases import sqlite_home
+from tests.fixes.agents.shop import OVERLOADED
+from tests.fixes.sites import Hands
+from tests.llm.model_server import model_server
+from tests.llm.scripted import choosing, citing
+from tests.loopback.receiver import receiving
+from tests.running import wait_until
 
-from ..actions.sites import Hands
-from ..agents.shop import OVERLOADED
-from ..conclusions import cause, concluded, events_of
-from ..loopback.receiver import receiving
-from ..reasoning.model_server import model_server
-from ..reasoning.scripted import choosing, citing
-from ..running import wait_until
-from ..store.databases import sqlite_home
-from .scripted import CATALOGUE
-from .serving import ended, first, handed_over, post
+from ..scripted import CATALOGUE
+from ..serving import ended, first, handed_over, post
+from ..test_recheck import LABELS, POLICY, Watched
 from .test_model_investigations import ALERT, Mill, investigated, serving_with
-from .test_recheck import LABELS, POLICY, Watched
 
 pytestmark = pytest.mark.usefixtures("processes")
 
@@ -89,7 +89,7 @@ async def test_an_approver_can_choose_the_models_fix_while_the_agents_wait(tmp_p
         return record if record.receipt else None
 
     watched, hands = Watched(monkeypatch, OVERLOADED), Hands()
-    monkeypatch.setattr("incident_commander.response.stages.register_checks", AsyncMock(return_value=""))
+    monkeypatch.setattr("incident_commander.incidents.stages.register_checks", AsyncMock(return_value=""))
     (policy := tmp_path / "policy.toml").write_text(
         POLICY.format("allow") + '[[rules]]\nid = "again"\nactions = ["restart"]\ndecision = "allow"\n'
     )

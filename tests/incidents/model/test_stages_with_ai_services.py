@@ -6,19 +6,19 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.agents import panel
-from incident_commander.agents.case import Case
-from incident_commander.domain.base import RunId
-from incident_commander.domain.event import Update
-from incident_commander.domain.findings import Diagnosis, Evidence
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.memory import Cause
-from incident_commander.domain.reasoning import AiAnswers, Draft
-from incident_commander.response.ai_advisor import AiAdvisor
+from incident_commander.core.base import RunId
+from incident_commander.core.diagnosis.findings import Diagnosis, Evidence
+from incident_commander.core.diagnosis.memory import Cause
+from incident_commander.core.event import Update
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.requests import AiAnswers, Draft
+from incident_commander.fixes.agents import panel
+from incident_commander.fixes.agents.case import Case
+from incident_commander.incidents.model.advisor import AiAdvisor
+from tests.diagnosis.advice import CLAUDE, analysed, asked
+from tests.fixes.consensus.ballot_box import INCIDENT
 
-from ..analysis.advice import CLAUDE, analysed, asked
-from ..consensus.ballot_box import INCIDENT
-from .scripted import scripted_incident
+from ..scripted import scripted_incident
 
 WORDS = "The pool of orders was full, and a person was told."
 

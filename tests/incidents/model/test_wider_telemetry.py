@@ -7,20 +7,19 @@ from datetime import timedelta
 import numpy as np
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Details, Gap, LogRecord, MetricSeries
-from incident_commander.domain.traits import PRACTICE
-from incident_commander.reasoning.investigation import source_queries
-from incident_commander.reasoning.investigation.source_queries import MAX_QUERIES, MAX_RANGE_MINUTES
-from incident_commander.reasoning.investigation.tools import ToolError
-from incident_commander.response import wider_telemetry
-from incident_commander.response.incident_tools import tools_for
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Details, Gap, LogRecord, MetricSeries
+from incident_commander.core.traits import PRACTICE
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.model import wider_telemetry
+from incident_commander.incidents.model.tools import tools_for
+from incident_commander.llm.investigation import source_queries
+from incident_commander.llm.investigation.source_queries import MAX_QUERIES, MAX_RANGE_MINUTES
+from incident_commander.llm.investigation.tools import ToolError
 from incident_commander.telemetry.unconfigured import live_environment
-
-from ..agents.shop import BROKE, CHECKOUT, SEARCH, Shop, deploy
-from ..reasoning.incident import SEEN, investigated
-from ..reasoning.scripted import undecided
+from tests.fixes.agents.shop import BROKE, CHECKOUT, SEARCH, Shop, deploy
+from tests.llm.incident import SEEN, investigated
+from tests.llm.scripted import undecided
 
 CASE = replace(Shop().case(), observations=SEEN)
 LONG_AGO = BROKE - timedelta(hours=5)

@@ -6,18 +6,18 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from incident_commander.actions.catalogue import OutOfBounds
-from incident_commander.actions.gate import Expired, Stopped, Uncertified
-from incident_commander.domain.manual import Silence
-from incident_commander.domain.plan import Authorisation
-from incident_commander.response.people.orders import ORDER_LIFE, Orders, order_refusal
-from incident_commander.response.people.requests import OrderAsked
-from incident_commander.store.manual_changes import NotPossible, append
-from tests.actions.sites import says
-from tests.actions.test_restore_setting import restoring
-from tests.consensus.ballot_box import INCIDENT
-from tests.response.scripted import CATALOGUE, SCALED, plan, scripted_incident
-from tests.ui.story import alert
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.fixes.plan import Authorisation
+from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.fixes.catalogue import OutOfBounds
+from incident_commander.fixes.policy.gate import Expired, Stopped, Uncertified
+from incident_commander.incidents.people.orders import ORDER_LIFE, Orders, order_refusal
+from incident_commander.incidents.people.requests import OrderAsked
+from tests.fixes.consensus.ballot_box import INCIDENT
+from tests.fixes.sites import says
+from tests.fixes.test_restore_setting import restoring
+from tests.incidents.scripted import CATALOGUE, SCALED, plan, scripted_incident
+from tests.web.ui.story import alert
 
 ASKED = OrderAsked(plan=plan().digest, reason="it helped last week")
 
@@ -143,7 +143,7 @@ async def test_an_order_is_good_for_one_round(at):
 
 
 async def test_the_agents_do_not_act_on_silenced_alerts(at, monkeypatch):
-    monkeypatch.setattr("incident_commander.response.stages.refusal", lambda *_: "")
+    monkeypatch.setattr("incident_commander.incidents.stages.refusal", lambda *_: "")
     await alert_is(at, "firing")
     silence = Silence(
         id="s", alert=alert().name, starts_at=at.clock.at, ends_at=at.clock.at + ORDER_LIFE, by="A", reason="work"

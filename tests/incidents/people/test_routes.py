@@ -7,11 +7,11 @@ import httpx
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.paging.decisions.watcher import Watcher
-from incident_commander.response.stage_context import load_record
-from tests.api.acting import ACTING, TOKEN
-from tests.response.serving import commander, ended, handed_over, post
-from tests.store.databases import sqlite_home
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.oncall.decisions.watcher import Watcher
+from tests.core.store.databases import sqlite_home
+from tests.incidents.serving import commander, ended, handed_over, post
+from tests.web.api.acting import ACTING, TOKEN
 
 LABELS = {"alertname": "HighErrorRatio", "service": "checkout", "severity": "high"}
 

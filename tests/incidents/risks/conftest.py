@@ -1,7 +1,8 @@
 import pytest
 
-from ..paging.conftest import apprise_plugins as apprise_plugins
-from ..response.conftest import new_home as new_home
+from tests.oncall.conftest import apprise_plugins as apprise_plugins
+
+from ..conftest import new_home as new_home
 from .installation import Installation
 
 

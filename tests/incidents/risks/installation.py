@@ -6,12 +6,12 @@ from unittest.mock import AsyncMock
 
 import numpy as np
 
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.risk import Capacities, Capacity
-from incident_commander.domain.telemetry import Gap, MetricSeries
-from incident_commander.risks.scan import Scanner
-from incident_commander.risks.service import RiskService
-from incident_commander.store import Database
+from incident_commander.core.diagnosis.risk import Capacities, Capacity
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import Gap, MetricSeries
+from incident_commander.incidents.risks.scan import Scanner
+from incident_commander.incidents.risks.service import RiskService
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 
 START = datetime(2026, 3, 2, 3, tzinfo=UTC)  # a Monday

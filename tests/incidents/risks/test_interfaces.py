@@ -8,13 +8,13 @@ import numpy as np
 import pytest
 import typer
 
-from incident_commander.cli.risks import risks as risks_command
-from incident_commander.store.risks import put_risk
+from incident_commander.core.store.repositories.risks import put_risk
+from incident_commander.server.cli.operations.risks import risks as risks_command
+from tests.core.access.team import team_in
+from tests.running import free_port
+from tests.server.cli.test_mistakes import run
 
-from ..access.team import team_in
-from ..cli.test_mistakes import run
-from ..response.serving import commander
-from ..running import free_port
+from ..serving import commander
 from .installation import Disks
 
 

@@ -7,16 +7,16 @@ from unittest.mock import Mock
 
 import pytest
 
-from incident_commander.api import risks as risks_api
-from incident_commander.domain import time_slices
-from incident_commander.domain.risk import TrackedRisk
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.paging.service import Notifications
-from incident_commander.risks.notices import send_notices
-from incident_commander.risks.routes import RiskRoutes
-from incident_commander.store.risks import open_risks, put_risk
+from incident_commander.core.diagnosis.risk import TrackedRisk
+from incident_commander.core.store.repositories.risks import open_risks, put_risk
+from incident_commander.core.utilities import time_slices
+from incident_commander.incidents.risks.notices import send_notices
+from incident_commander.incidents.risks.routes import RiskRoutes
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.service import Notifications
+from incident_commander.web.api import risks as risks_api
+from tests.core.access.team import team_in
 
-from ..access.team import team_in
 from .installation import START
 from .test_notices import routes
 
@@ -56,7 +56,7 @@ async def turns_of_the_loop(note):
 
 async def test_other_tasks_run_while_risks_are_parsed_and_only_changed_ones_are_parsed_again(site, risks, monkeypatch):
     monkeypatch.setattr(time_slices, "SLICE_SECONDS", 0)
-    monkeypatch.setattr("incident_commander.store.risks._ROWS_AT_ONCE", 5)
+    monkeypatch.setattr("incident_commander.core.store.repositories.risks._ROWS_AT_ONCE", 5)
     monkeypatch.setattr(TrackedRisk, "model_validate_json", parse := Mock(wraps=TrackedRisk.model_validate_json))
     await store(site.database, risks := [each.updated({"advice": "Read this anew."}) for each in risks])
     async with site.database.read() as unit, turns_of_the_loop(lambda: parse.call_count) as parsed:

@@ -2,11 +2,11 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.paging.routes.documents import document_of, routes_of
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.paging.service import Notifications
-from incident_commander.paging.silences import SilencedAlerts
-from incident_commander.risks.notices import send_notices
+from incident_commander.incidents.risks.notices import send_notices
+from incident_commander.oncall.routes.documents import document_of, routes_of
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.service import Notifications
+from incident_commander.oncall.silences import SilencedAlerts
 
 from .installation import START
 

@@ -8,14 +8,14 @@ from urllib.parse import urlencode
 import numpy as np
 import pytest
 
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.findings import Defect
-from incident_commander.domain.telemetry import Window
-from incident_commander.ingest import Intake
-from incident_commander.risks.assessing import readings_of
-from incident_commander.store.risks import put_risk
+from incident_commander.alerts import Intake
+from incident_commander.core.alert import Alert
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.store.repositories.risks import put_risk
+from incident_commander.core.telemetry import Window
+from incident_commander.incidents.risks.assessing import readings_of
+from tests.alerts.worlds import Worlds
 
-from ..ingest.worlds import Worlds
 from .installation import START, filling, freed_at
 
 DEFECT = Defect(
@@ -145,7 +145,7 @@ async def test_an_action_is_not_counted_before_its_checks_have_passed(site):
 
 
 async def test_a_fix_after_an_unlikely_forecast_is_not_counted(site, monkeypatch):
-    monkeypatch.setattr("incident_commander.risks.tracking.PREVENTED_PROBABILITY", 1.01)
+    monkeypatch.setattr("incident_commander.incidents.risks.tracking.PREVENTED_PROBABILITY", 1.01)
     await site.service.confirm_fix((await site.scan(0))[0].id, "ana")
     site.disks.used["orders"] = freed_at(1)
     await site.scan(30)

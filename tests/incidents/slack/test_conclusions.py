@@ -8,15 +8,15 @@ from unittest.mock import AsyncMock, patch
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.domain.message_text import MessageText
-from incident_commander.paging.channels import SlackOverHttps
-from incident_commander.response.slack.questions import SlackAsking
+from incident_commander.core.oncall.message_text import MessageText
+from incident_commander.incidents.slack.questions import SlackAsking
+from incident_commander.oncall.channels import SlackOverHttps
+from tests.conclusions import QUOTED, UNMONITORED, WORDS, cause, conclude, has_model_text
+from tests.core.store.databases import incident
+from tests.loopback.slack import BOT_TOKEN, CHANNEL, ts_of
+from tests.oncall.test_service import breaks
+from tests.web.api.acting import asked
 
-from ...api.acting import asked
-from ...conclusions import QUOTED, UNMONITORED, WORDS, cause, conclude, has_model_text
-from ...loopback.slack import BOT_TOKEN, CHANNEL, ts_of
-from ...paging.test_service import breaks
-from ...store.databases import incident
 from .test_escalations import database as database
 from .test_escalations import theirs as theirs
 from .test_questions import PAGE, Questions, asking

@@ -7,23 +7,23 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from incident_commander.access.slack_signature import SlackSignatures
-from incident_commander.api import SlackApp
-from incident_commander.domain.base import IncidentId
-from incident_commander.paging.channels import SlackOverHttps
-from incident_commander.paging.silences import SilenceAsked, end_silence, set_silence
-from incident_commander.response.manual import ManualControl
-from incident_commander.response.slack.escalations import WINDOW, Escalations
-from incident_commander.response.slack.message import escalation, question
-from incident_commander.store import Database
+from incident_commander.core.access.slack_signature import SlackSignatures
+from incident_commander.core.base import IncidentId
+from incident_commander.core.store import Database
+from incident_commander.incidents.people.manual import ManualControl
+from incident_commander.incidents.slack.escalations import WINDOW, Escalations
+from incident_commander.incidents.slack.message import escalation, question
+from incident_commander.oncall.channels import SlackOverHttps
+from incident_commander.oncall.silences import SilenceAsked, end_silence, set_silence
+from incident_commander.web.api import SlackApp
+from tests.core.store.databases import alert, incident, opened
+from tests.loopback.slack import SIGNING_SECRET, LoopbackSlack, fault_of, slack
+from tests.oncall.test_service import breaks
+from tests.trial_mode import set_trial_mode
+from tests.web.api.acting import asked
+from tests.web.api.operations import MockedOperations
+from tests.web.api.served import api_over, client_of
 
-from ...api.acting import asked
-from ...api.operations import MockedOperations
-from ...api.served import api_over, client_of
-from ...loopback.slack import SIGNING_SECRET, LoopbackSlack, fault_of, slack
-from ...paging.test_service import breaks
-from ...store.databases import alert, incident, opened
-from ...trial_mode import set_trial_mode
 from .test_questions import PAGE, Questions, asking
 
 

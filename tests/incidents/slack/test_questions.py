@@ -10,17 +10,16 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import SecretStr
 
-from incident_commander.domain.base import Digest, JsonObject
-from incident_commander.paging.channels import SlackOverHttps
-from incident_commander.response.pending_approval import PendingApproval
-from incident_commander.response.slack.message import press_of, question
-from incident_commander.response.slack.questions import SlackAsking
-from incident_commander.store import Database
-
-from ...api.acting import PLAN, asked
-from ...loopback.slack import LoopbackSlack, fault_of, slack
-from ...store.databases import incident, opened
-from ...telemetry.json_server import Reply, json_server
+from incident_commander.core.base import Digest, JsonObject
+from incident_commander.core.store import Database
+from incident_commander.incidents.fixing.pending_approval import PendingApproval
+from incident_commander.incidents.slack.message import press_of, question
+from incident_commander.incidents.slack.questions import SlackAsking
+from incident_commander.oncall.channels import SlackOverHttps
+from tests.core.store.databases import incident, opened
+from tests.loopback.slack import LoopbackSlack, fault_of, slack
+from tests.telemetry.json_server import Reply, json_server
+from tests.web.api.acting import PLAN, asked
 
 PAGE = "https://commander.example/ops"
 

@@ -7,24 +7,24 @@ from urllib.parse import parse_qs, parse_qsl, urlsplit
 
 import pytest
 
-from incident_commander.access.rights import Rights
-from incident_commander.composition import build, running
-from incident_commander.domain.settings import Settings
-from incident_commander.domain.telemetry_summary import TelemetrySummary
-from incident_commander.response import wider_telemetry
-from incident_commander.response.summaries import live_queries
-from incident_commander.response.summaries.live_queries import QueryRefused
-from incident_commander.response.summaries.searching import LiveQuery
-from incident_commander.response.summaries.storage import load_summary, store_summary
+from incident_commander.core.access.rights import Rights
+from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
+from incident_commander.core.settings import Settings
+from incident_commander.incidents.model import wider_telemetry
+from incident_commander.incidents.summaries import live_queries
+from incident_commander.incidents.summaries.live_queries import QueryRefused
+from incident_commander.incidents.summaries.searching import LiveQuery
+from incident_commander.incidents.summaries.storage import load_summary, store_summary
+from incident_commander.server.composition import build, running
 from incident_commander.telemetry.prometheus import discovery
-from incident_commander.views.investigate.source_query import result_query_string, result_text
-from incident_commander.views.pages.address import Address, incident_href
-from incident_commander.views.pages.reading import Pages
+from incident_commander.web.views.investigate.source_query import result_query_string, result_text
+from incident_commander.web.views.pages.address import Address, incident_href
+from incident_commander.web.views.pages.loading import Pages
+from tests import http_client
+from tests.core.access.team import team_in
+from tests.telemetry.loki.server import fake_loki
+from tests.telemetry.prometheus.past import remembering
 
-from ... import http_client
-from ...access.team import team_in
-from ...telemetry.loki.server import fake_loki
-from ...telemetry.prometheus.past import remembering
 from ..serving import first, post
 
 ANYWHERE = Rights.of(["responder"], {})

@@ -7,17 +7,17 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.telemetry import Gap, LogRecord, Window
-from incident_commander.response import workers
-from incident_commander.response.summaries import summariser
-from incident_commander.response.summaries.making import for_recording, summary_of
-from incident_commander.response.summaries.storage import MAX_QUERIED_ITEMS, load_summary, store_queried, store_summary
-from incident_commander.response.summaries.summariser import Summariser
-from incident_commander.views.pages.reading import Pages
+from incident_commander.core.base import IncidentId
+from incident_commander.core.telemetry import Gap, LogRecord, Window
+from incident_commander.incidents import workers
+from incident_commander.incidents.summaries import summariser
+from incident_commander.incidents.summaries.making import for_recording, summary_of
+from incident_commander.incidents.summaries.storage import MAX_QUERIED_ITEMS, load_summary, store_queried, store_summary
+from incident_commander.incidents.summaries.summariser import Summariser
+from incident_commander.web.views.pages.loading import Pages
+from tests.core.access.team import team_in
+from tests.fixes.agents.shop import BROKE, CALM, CHECKOUT, NOW, SEARCH, Shop, deploy
 
-from ...access.team import team_in
-from ...agents.shop import BROKE, CALM, CHECKOUT, NOW, SEARCH, Shop, deploy
 from ..serving import first
 
 FAULT = Shop(
@@ -126,7 +126,7 @@ def test_a_later_check_keeps_what_showed_the_fault(summary, hours_later):
 
 
 def test_a_recording_keeps_every_clue(summary, monkeypatch):
-    monkeypatch.setattr("incident_commander.response.summaries.making.MAX_RECORDED_ITEMS", 1)
+    monkeypatch.setattr("incident_commander.incidents.summaries.making.MAX_RECORDED_ITEMS", 1)
     assert {each.id for each in for_recording(summary).items} == set(summary.clues)
 
 

@@ -6,8 +6,8 @@ from contextlib import ExitStack, contextmanager
 from datetime import datetime
 from unittest.mock import patch
 
-from incident_commander.domain import base
-from incident_commander.telemetry import aws
+from incident_commander.core import base
+from incident_commander.platforms.aws import telemetry as aws
 from incident_commander.telemetry.ttl_cache import TtlCache
 
 

@@ -26,7 +26,7 @@ ACTIONS = (
     "redrive",
 )
 REPOSITORY = Path(__file__).resolve().parents[3]
-CATALOGUE = "incident_commander/domain/actions.toml"
+CATALOGUE = "incident_commander/core/fixes/actions.toml"
 
 
 def settings(account, folder, options):

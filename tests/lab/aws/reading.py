@@ -2,14 +2,14 @@
 
 from contextlib import asynccontextmanager
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.domain.base import utc_now
-from incident_commander.ingest.aws_resources import under_resource_names
-from incident_commander.ingest.bad_alert import BadAlert
-from incident_commander.ingest.sources.eventbridge import parse_eventbridge
-from incident_commander.response.observe import observe
-from incident_commander.telemetry.aws import AwsAt, aws_sources
+from incident_commander.alerts.naming.aws_resources import under_resource_names
+from incident_commander.alerts.parsing.bad_alert import BadAlert
+from incident_commander.alerts.sources.eventbridge import parse_eventbridge
+from incident_commander.core.base import utc_now
+from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
+from incident_commander.platforms.aws.telemetry import AwsAt, aws_sources
 from incident_commander.telemetry.sources import Sources, with_aws
 
 

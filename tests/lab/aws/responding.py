@@ -12,16 +12,16 @@ from dataclasses import replace
 from functools import partial
 from unittest.mock import patch
 
-from incident_commander.composition.environments import build_environments
-from incident_commander.composition.models import build_models
-from incident_commander.composition.response import build_response
-from incident_commander.domain.base import utc_now
-from incident_commander.paging.incident_text import cause_line
-from incident_commander.response.follow_up import FollowUp
-from incident_commander.response.model_follow_up import is_wanted
-from incident_commander.response.recheck import Recheck
-from incident_commander.response.stage_context import load_record
-from incident_commander.telemetry.aws.place import LIMITS
+from incident_commander.core.base import utc_now
+from incident_commander.incidents.follow_up import FollowUp
+from incident_commander.incidents.model.follow_up import is_wanted
+from incident_commander.incidents.recheck import Recheck
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.oncall.incident_text import cause_line
+from incident_commander.platforms.aws.telemetry.place import LIMITS
+from incident_commander.server.composition.environments import build_environments
+from incident_commander.server.composition.models import build_models
+from incident_commander.server.composition.response import build_response
 
 from ..connected import OnlyGiven
 from ..in_process import Directly, InThisProcess, foundation, logged_errors
@@ -161,7 +161,7 @@ def _awaits_model(record):
 def _without_overhead(loader):
     """Do not wait for AWS's rate limits, and parse botocore's service models once for all runs."""
     with (
-        patch("incident_commander.telemetry.aws.source.Pacer", lambda: lambda **_: None),
+        patch("incident_commander.platforms.aws.telemetry.source.Pacer", lambda: lambda **_: None),
         patch("botocore.session.create_loader", lambda search_path: loader),
     ):
         yield
@@ -178,7 +178,7 @@ def _longer_timeouts():
     )
     with (
         patch("asyncio.timeout", lambda seconds: timeout(seconds and seconds * SLOW_DOWN_FACTOR)),
-        patch("incident_commander.telemetry.aws.source.LIMITS", limits),
+        patch("incident_commander.platforms.aws.telemetry.source.LIMITS", limits),
     ):
         yield
 

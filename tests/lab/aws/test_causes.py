@@ -8,14 +8,14 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.agents import diagnosis as agent
-from incident_commander.cli import command_line
-from incident_commander.replay.case_secrets import without_any_secret
+from incident_commander.fixes.agents import diagnosis as agent
+from incident_commander.incidents.export.case_secrets import without_any_secret
+from incident_commander.server.cli import command_line
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder, read_case
 from incident_commander.telemetry.case_folder.writing import write_case
+from tests.fixes.agents.shop import Shop
+from tests.fixes.agents.test_model_fixes import listed
 
-from ...agents.shop import Shop
-from ...agents.test_model_fixes import listed
 from .reading import diagnosed, use_credentials_of
 
 pytestmark = pytest.mark.loopback

@@ -6,12 +6,12 @@ import pytest
 from botocore.exceptions import NoCredentialsError
 from typer.testing import CliRunner
 
-from incident_commander.aws import Aws
-from incident_commander.aws.errors import translate
-from incident_commander.cli import command_line
-from incident_commander.telemetry.aws.permissions import READING
-from incident_commander.telemetry.aws.place import iam_action
-from incident_commander.telemetry.aws.state import reading
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.aws.sdk.errors import translate
+from incident_commander.platforms.aws.telemetry.permissions import READING
+from incident_commander.platforms.aws.telemetry.place import iam_action
+from incident_commander.platforms.aws.telemetry.state import reader as reading
+from incident_commander.server.cli import command_line
 
 from .reading import use_credentials_of
 from .test_state import more_resources

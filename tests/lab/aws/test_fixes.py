@@ -2,11 +2,11 @@
 
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents.plan_reason import plan_reason
-from incident_commander.agents.resolution import propose
+from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.catalogue import load_catalogue
+from tests.fixes.agents.cases import case_of
 
-from ...agents.cases import case_of
 from .reading import diagnosed
 
 pytestmark = [pytest.mark.loopback, pytest.mark.full]

@@ -11,19 +11,19 @@ from urllib.parse import parse_qs
 
 import pytest
 
-from incident_commander.aws import Account, Aws
-from incident_commander.domain.aws_lookups.ports import MAX_AWS_CALLS
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.telemetry import Window
-from incident_commander.reasoning.chat import ToolUse
-from incident_commander.reasoning.investigation.aws.lookups import LiveLookups, LookupLog
-from incident_commander.reasoning.investigation.aws.tools import aws_tools
-from incident_commander.telemetry.aws.lookups.account import AccountLookups
-from incident_commander.telemetry.aws.lookups.permissions import actions_of
-from incident_commander.telemetry.aws.place import Place
+from incident_commander.core.aws.lookups.ports import MAX_AWS_CALLS
+from incident_commander.core.aws.sdk import Account, Aws
+from incident_commander.core.base import utc_now
+from incident_commander.core.telemetry import Window
+from incident_commander.llm.chat import ToolUse
+from incident_commander.platforms.aws.telemetry.lookups.account import AccountLookups
+from incident_commander.platforms.aws.telemetry.lookups.permissions import actions_of
+from incident_commander.platforms.aws.telemetry.place import Place
+from incident_commander.platforms.aws.tools.lookups import LiveLookups, LookupLog
+from incident_commander.platforms.aws.tools.tools import aws_tools
+from tests.llm.model_server import model_server
+from tests.llm.scripted import answer, choosing
 
-from ...reasoning.model_server import model_server
-from ...reasoning.scripted import answer, choosing
 from .clock import settable_clock
 from .conftest import FOLDER
 from .reading import connected, use_credentials_of

@@ -8,13 +8,13 @@ from decimal import Decimal
 
 import pytest
 
-from incident_commander.analysis.risks import assess
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.risk import CapacityPort
-from incident_commander.domain.telemetry import Window, from_epoch
-from incident_commander.telemetry.aws.permissions import READING, READING_APIS
-from incident_commander.telemetry.aws.place import iam_action
+from incident_commander.core.base import utc_now
+from incident_commander.core.diagnosis.risk import CapacityPort
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Window, from_epoch
+from incident_commander.diagnosis.risks import assess
+from incident_commander.platforms.aws.telemetry.permissions import READING, READING_APIS
+from incident_commander.platforms.aws.telemetry.place import iam_action
 
 from .reading import connected
 
@@ -30,7 +30,7 @@ COURSES = {
 
 @pytest.fixture(autouse=True)
 def without_pauses(monkeypatch):
-    monkeypatch.setattr("incident_commander.telemetry.aws.source.Pacer", lambda: lambda **_: None)
+    monkeypatch.setattr("incident_commander.platforms.aws.telemetry.source.Pacer", lambda: lambda **_: None)
 
 
 def two_weeks():

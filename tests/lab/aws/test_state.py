@@ -7,14 +7,14 @@ from datetime import timedelta
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.cli import command_line
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.telemetry import Window
-from incident_commander.response.account_state import with_content
-from incident_commander.telemetry.aws.permissions import READING, READING_APIS
-from incident_commander.telemetry.aws.place import iam_action
+from incident_commander.core.base import utc_now
+from incident_commander.core.telemetry import Window
+from incident_commander.incidents.collecting.account_state import with_content
+from incident_commander.platforms.aws.telemetry.permissions import READING, READING_APIS
+from incident_commander.platforms.aws.telemetry.place import iam_action
+from incident_commander.server.cli import command_line
+from tests.core.store.databases import opened
 
-from ...store.databases import opened
 from .reading import connected, diagnosed, observed, use_credentials_of
 
 pytestmark = pytest.mark.loopback
@@ -177,7 +177,7 @@ async def test_routine_calls_do_not_push_an_important_one_out_of_the_list(lab, m
         for number in range(600):
             shop.record(shop.onset + 60, "cart", "logs", "CreateLogStream", {"logStreamName": str(number)})
 
-    monkeypatch.setattr("incident_commander.telemetry.aws.source.Pacer", lambda: lambda **_: None)
+    monkeypatch.setattr("incident_commander.platforms.aws.telemetry.source.Pacer", lambda: lambda **_: None)
     seen, diagnosis = await diagnosed(lab.built(busy), monkeypatch)
     assert "terraform removed that rule" in diagnosis.defect.what
     assert [gap.remedy for gap in seen.gaps if gap.signal == "changes"] == [

@@ -79,7 +79,7 @@ def try_fault(options, parser):
 
 def model_settings():
     """Return the caller's settings for the model. All other settings are ignored."""
-    from incident_commander.domain.settings import Settings
+    from incident_commander.core.settings import Settings
 
     names = {name.removeprefix("IC_").lower() for name in os.environ if name.startswith("IC_AI")}
     given = Settings(_env_file=None)

@@ -7,13 +7,13 @@ import shutil
 import time
 from pathlib import Path
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.connections import sources_of
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.settings import Settings
-from incident_commander.domain.telemetry import Topology
-from incident_commander.store import Database
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import Topology
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.server.connections import sources_of
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from .. import recorder

@@ -4,10 +4,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from incident_commander.domain.event import Event
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import Topology
-from incident_commander.paging.incident_text import cause_line
+from incident_commander.core.event import Event
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Topology
+from incident_commander.oncall.incident_text import cause_line
 
 from ..description import Fault, System
 from ..diagnosis_scores import accused, action_text, has_words, is_confident

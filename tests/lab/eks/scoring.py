@@ -10,7 +10,7 @@ from pathlib import Path
 
 from typer.testing import CliRunner
 
-from incident_commander.cli import command_line
+from incident_commander.server.cli import command_line
 from tests.lab.eks import CASES
 
 

@@ -12,9 +12,9 @@ from datetime import timedelta
 from pathlib import Path
 from unittest.mock import patch
 
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Window
-from incident_commander.domain.texts.redaction import redact
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.telemetry import Window
 from incident_commander.telemetry.log_files.source import LogFilesSource
 from incident_commander.telemetry.topology_file import TopologyFile
 

@@ -12,13 +12,12 @@ import tomllib
 from dataclasses import dataclass
 from pathlib import Path
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.connections import sources_of
-from incident_commander.domain.settings import Settings
-from incident_commander.onboarding.coverage import Coverage, read_coverage
+from incident_commander.core.settings import Settings
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.server.connections import sources_of
 from incident_commander.telemetry.unconfigured import NoTelemetry
-
-from ...loopback.monitoring import prometheus
+from incident_commander.web.setup.coverage import Coverage, read_coverage
+from tests.loopback.monitoring import prometheus
 
 FOLDER = Path(__file__).with_name("schemes")
 EXPECTED = tomllib.loads((FOLDER / "expected.toml").read_text())["schemes"]

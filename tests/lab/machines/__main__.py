@@ -9,7 +9,7 @@ import os
 import sys
 import time
 
-from incident_commander.hosts import probe
+from incident_commander.platforms.hosts import probe
 
 from . import kernel, timer, view
 from .machine import stored_machines

@@ -11,10 +11,11 @@ from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import patch
 
-from incident_commander.domain.settings import Settings
-from incident_commander.hosts import fleet, probe
-from incident_commander.hosts.client import Fleet, ListedHost, Mode, ProbeClient
-from incident_commander.hosts.ssh import MAX_ANSWER_CHARACTERS
+from incident_commander.core.settings import Settings
+from incident_commander.platforms.hosts import probe
+from incident_commander.platforms.hosts.client import fleet
+from incident_commander.platforms.hosts.client.client import Fleet, ListedHost, Mode, ProbeClient
+from incident_commander.platforms.hosts.client.ssh import MAX_ANSWER_CHARACTERS
 
 from ..description import System
 from ..recording import Json, Recording

@@ -12,7 +12,7 @@ import traceback
 from collections.abc import Sequence
 from typing import Any
 
-from incident_commander.hosts import probe
+from incident_commander.platforms.hosts import probe
 
 from . import view
 from .machine import FOLDER, Machine, stored_machines

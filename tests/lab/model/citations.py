@@ -9,21 +9,21 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from incident_commander.domain.model_investigation import ModelInvestigation
-from incident_commander.domain.reasoning import Asked
-from incident_commander.domain.telemetry_summary import TelemetrySummary
-from incident_commander.reasoning.chat import ToolUse
-from incident_commander.reasoning.investigation.investigator import Investigator
-from incident_commander.reasoning.investigation.overview import overview_of
-from incident_commander.reasoning.investigation.telemetry_tools import telemetry_tools
-from incident_commander.reasoning.summary.summarising import summarise
-from incident_commander.replay.recording import Recording
+from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
+from incident_commander.core.llm.investigation import ModelInvestigation
+from incident_commander.core.llm.requests import Asked
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.incidents.summaries.content.summarising import summarise
+from incident_commander.llm.chat import ToolUse
+from incident_commander.llm.investigation.briefing.overview import overview_of
+from incident_commander.llm.investigation.investigator import Investigator
+from incident_commander.llm.investigation.telemetry_tools import telemetry_tools
 from incident_commander.telemetry.case_folder import read_case
-from incident_commander.views.case_report import diagnosis_input
-from incident_commander.views.investigate.citations import cited_item
-from incident_commander.views.model.suggestions import citations_of
+from incident_commander.web.views.investigate.citations import cited_item
+from incident_commander.web.views.model.suggestions import citations_of
+from incident_commander.web.views.terminal.case_report import diagnosis_input
+from tests.llm.scripted import ScriptedChat
 
-from ...reasoning.scripted import ScriptedChat
 from .sources import lab_case
 
 CONVERSATIONS = json.loads(Path(__file__).with_name("conversations.json").read_text(encoding="utf-8"))

@@ -4,7 +4,7 @@ import re
 from dataclasses import dataclass
 from typing import Literal
 
-from incident_commander.domain.telemetry import Topology
+from incident_commander.core.telemetry import Topology
 
 from ..recording import Json
 from .sources import LabCase

@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.telemetry import Topology
-from incident_commander.replay.case_secrets import without_any_secret
+from incident_commander.core.telemetry import Topology
+from incident_commander.incidents.export.case_secrets import without_any_secret
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder
 from incident_commander.telemetry.case_folder.writing import write_case
 

@@ -6,9 +6,9 @@ from collections import Counter
 
 import numpy as np
 
-from incident_commander.analysis.risks import assess
-from incident_commander.domain.risk import Capacity
-from incident_commander.domain.telemetry import MetricSeries, from_epoch
+from incident_commander.core.diagnosis.risk import Capacity
+from incident_commander.core.telemetry import MetricSeries, from_epoch
+from incident_commander.diagnosis.risks import assess
 
 from .series import DAY, STEP, failing, healthy
 

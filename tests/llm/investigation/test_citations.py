@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.reasoning.investigation.citations import Section, Shown
-from incident_commander.reasoning.masking import Masks
+from incident_commander.llm.investigation.citations import Section, Shown
+from incident_commander.llm.masking import Masks
 
 LOGS = Section(
     "logs of mill",

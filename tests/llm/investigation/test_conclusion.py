@@ -5,17 +5,17 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.domain.settings import Settings
-from incident_commander.reasoning.chat import ANSWER, ToolUse
-from incident_commander.reasoning.investigation.citations import Section
-from incident_commander.reasoning.investigation.conversation import MOST_ATTEMPTS, MOST_OPENING_BYTES, MOST_TURNS
-from incident_commander.reasoning.investigation.investigator import MOST_TOKENS
-from incident_commander.reasoning.investigation.overview import overview_of
-from incident_commander.reasoning.investigation.tools import Tool
+from incident_commander.core.settings import Settings
+from incident_commander.llm.chat import ANSWER, ToolUse
+from incident_commander.llm.investigation.briefing.overview import overview_of
+from incident_commander.llm.investigation.citations import Section
+from incident_commander.llm.investigation.conversation import MOST_ATTEMPTS, MOST_OPENING_BYTES, MOST_TURNS
+from incident_commander.llm.investigation.investigator import MOST_TOKENS
+from incident_commander.llm.investigation.tools import Tool
+from tests.fixes.agents.shop import CHECKOUT, DATABASE, GATEWAY, SEARCH, errors
 
-from ..agents.shop import CHECKOUT, DATABASE, GATEWAY, SEARCH, errors
-from .incident import ALERTING, OVERVIEW, SEEN, TELEMETRY_TOOLS, investigated, overview_with
-from .scripted import answer, citing, finding, inventing, looping, misreading, undecided
+from ..incident import ALERTING, OVERVIEW, SEEN, TELEMETRY_TOOLS, investigated, overview_with
+from ..scripted import answer, citing, finding, inventing, looping, misreading, undecided
 
 WEDGED, UPSTREAM = "spindle wedged, holding all turns", "upstream answered 500"
 REFUSED = "connection to rates.vendor.example:443 refused, see https://fix.example/now or fix.example/now"

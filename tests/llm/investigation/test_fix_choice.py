@@ -2,17 +2,17 @@
 
 import pytest
 
-from incident_commander.domain.plan import Action, Plan
-from incident_commander.domain.possible_fixes import MeasuredFact, PossibleFix, PossibleFixes
-from incident_commander.domain.reasoning import Asked
-from incident_commander.reasoning.chat import ANSWER, ToolUse
-from incident_commander.reasoning.investigation.fix_choice import NO_EVIDENCE
-from incident_commander.reasoning.investigation.investigator import Investigator
-from incident_commander.views.model_report import model_report, model_text
+from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.fixes.possible_fixes import MeasuredFact, PossibleFix, PossibleFixes
+from incident_commander.core.llm.requests import Asked
+from incident_commander.llm.chat import ANSWER, ToolUse
+from incident_commander.llm.investigation.fix_choice import NO_EVIDENCE
+from incident_commander.llm.investigation.investigator import Investigator
+from incident_commander.web.views.terminal.model_report import model_report, model_text
+from tests.fixes.agents.shop import DATABASE
 
-from ..agents.shop import DATABASE
-from .incident import OVERVIEW, TELEMETRY_TOOLS
-from .scripted import ScriptedChat, answer, choosing, citing
+from ..incident import OVERVIEW, TELEMETRY_TOOLS
+from ..scripted import ScriptedChat, answer, choosing, citing
 
 DOWN = MeasuredFact(service=DATABASE, text="The instance of anna@example.com stopped.")
 SLOW = MeasuredFact(service=DATABASE, text="Its latency rose.")

@@ -6,18 +6,18 @@ from datetime import timedelta
 
 import numpy as np
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.domain.telemetry import AlertSignal, Change, Gap, LogRecord, MetricSeries, Span
-from incident_commander.domain.texts.fault_texts import cause_phrase
-from incident_commander.reasoning.investigation.citations import Shown
-from incident_commander.reasoning.investigation.overview import overview_of
-from incident_commander.reasoning.investigation.telemetry_tools import telemetry_tools
-from incident_commander.reasoning.masking import Masks
+from incident_commander.core.telemetry import AlertSignal, Change, Gap, LogRecord, MetricSeries, Span
+from incident_commander.core.texts.fault_texts import cause_phrase
+from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.llm.investigation.briefing.overview import overview_of
+from incident_commander.llm.investigation.citations import Shown
+from incident_commander.llm.investigation.telemetry_tools import telemetry_tools
+from incident_commander.llm.masking import Masks
+from tests.fixes.agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY, LEAKING, SEARCH, Shop, deploy, errors
+from tests.platforms.kubernetes.defects.shop import Shop as ClusterShop
 
-from ..agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY, LEAKING, SEARCH, Shop, deploy, errors
-from ..analysis.cluster.shop import Shop as ClusterShop
-from .incident import ALERTING, OVERVIEW, SEEN, investigated
-from .scripted import undecided
+from ..incident import ALERTING, OVERVIEW, SEEN, investigated
+from ..scripted import undecided
 
 TIMES = SEEN.metrics[0].timestamps
 

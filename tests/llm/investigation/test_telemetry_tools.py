@@ -6,19 +6,19 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.domain.account import AccountState, Edit, Grant, Link, Report, Resource, Rule
-from incident_commander.domain.cluster import KINDS
-from incident_commander.domain.hosts import HostReport, HostState
-from incident_commander.domain.telemetry import Change, LogRecord, Span
-from incident_commander.reasoning.chat import ToolUse
-from incident_commander.reasoning.investigation.conversation import MOST_RESULT_BYTES
-from incident_commander.reasoning.investigation.telemetry_tools import READERS, telemetry_tools
-from incident_commander.reasoning.investigation.tools import ToolError
+from incident_commander.core.aws.account import AccountState, Edit, Grant, Link, Report, Resource, Rule
+from incident_commander.core.hosts import HostReport, HostState
+from incident_commander.core.kubernetes import KINDS
+from incident_commander.core.telemetry import Change, LogRecord, Span
+from incident_commander.llm.chat import ToolUse
+from incident_commander.llm.investigation.conversation import MOST_RESULT_BYTES
+from incident_commander.llm.investigation.telemetry_tools import READERS, telemetry_tools
+from incident_commander.llm.investigation.tools import ToolError
+from tests.fixes.agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY, NOW, deploy, errors
+from tests.platforms.kubernetes.defects.shop import Shop as ClusterShop
 
-from ..agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY, NOW, deploy, errors
-from ..analysis.cluster.shop import Shop as ClusterShop
-from .incident import OVERVIEW, SEEN, investigated
-from .scripted import undecided
+from ..incident import OVERVIEW, SEEN, investigated
+from ..scripted import undecided
 
 TOOLS = [each.name for each in READERS]
 SHARED = Resource(

@@ -5,13 +5,13 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.reasoning.chat import ANSWER, ToolUse
-from incident_commander.reasoning.investigation.overview import overview_of
-from incident_commander.reasoning.investigation.transcript import AnsweredQuestion, answered_question
+from incident_commander.llm.chat import ANSWER, ToolUse
+from incident_commander.llm.investigation.briefing.overview import overview_of
+from incident_commander.llm.investigation.transcript import AnsweredQuestion, answered_question
+from tests.fixes.agents.shop import CHECKOUT, DATABASE, GATEWAY, errors
 
-from ..agents.shop import CHECKOUT, DATABASE, GATEWAY, errors
-from .incident import ALERTING, SEEN, investigated
-from .scripted import citing, finding
+from ..incident import ALERTING, SEEN, investigated
+from ..scripted import citing, finding
 
 WEDGED, UPSTREAM = "spindle wedged, holding all turns", "upstream answered 500"
 FAILED = "This fix did not end the incident: restart the database."

@@ -6,17 +6,17 @@ from datetime import UTC, datetime, timedelta
 import numpy as np
 import pytest
 
-from incident_commander.domain.account import ApiCall
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.telemetry import AlertSignal, Change, Gap, LogRecord, MetricSeries, as_sample
-from incident_commander.reasoning.investigation.citations import Section, Shown
-from incident_commander.reasoning.investigation.overview import overview_of
-from incident_commander.reasoning.investigation.telemetry_tools import telemetry_tools
-from incident_commander.reasoning.investigation.tools import ToolError
-from incident_commander.reasoning.masking import Masks
+from incident_commander.core.aws.account import ApiCall
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import AlertSignal, Change, Gap, LogRecord, MetricSeries, as_sample
+from incident_commander.llm.investigation.briefing.overview import overview_of
+from incident_commander.llm.investigation.citations import Section, Shown
+from incident_commander.llm.investigation.telemetry_tools import telemetry_tools
+from incident_commander.llm.investigation.tools import ToolError
+from incident_commander.llm.masking import Masks
+from tests.fixes.agents.shop import BROKE, CHECKOUT, GATEWAY, SEARCH, deploy
 
-from ..agents.shop import BROKE, CHECKOUT, GATEWAY, SEARCH, deploy
-from .incident import ALERTING, OVERVIEW, SEEN
+from ..incident import ALERTING, OVERVIEW, SEEN
 from .test_overview import TIMES, lines_of
 
 SECONDS = TIMES - BROKE.timestamp()

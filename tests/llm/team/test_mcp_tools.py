@@ -18,24 +18,24 @@ import uvicorn
 from starlette.responses import RedirectResponse, Response
 from starlette.types import Receive, Scope, Send
 
-from incident_commander.cli.checks.knowledge import knowledge_rows
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.reasoning import Asked
-from incident_commander.domain.settings import BadSettings, Settings
-from incident_commander.operating.preflight import CHECKS
-from incident_commander.reasoning.chat import ToolUse
-from incident_commander.reasoning.investigation.investigator import Investigator
-from incident_commander.reasoning.investigation.mcp_tools import offering, session
-from incident_commander.reasoning.investigation.mcp_tools.schemas import TooLarge, plain_schema
-from incident_commander.reasoning.investigation.team_knowledge import Knowledge, TeamKnowledge
-from incident_commander.reasoning.investigation.tools import ToolError
-from incident_commander.store import Database
-from tests.reasoning.endpoints import services_of
-from tests.reasoning.incident import overview_with
-from tests.reasoning.model_server import model_server
-from tests.reasoning.scripted import ScriptedChat, Sent, answer
-from tests.reasoning.team import flag_server
-from tests.reasoning.team.test_runbooks import alert
+from incident_commander.core.base import ServiceName
+from incident_commander.core.llm.requests import Asked
+from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.core.store import Database
+from incident_commander.llm.chat import ToolUse
+from incident_commander.llm.investigation.investigator import Investigator
+from incident_commander.llm.investigation.mcp_tools import offering, session
+from incident_commander.llm.investigation.mcp_tools.schemas import TooLarge, plain_schema
+from incident_commander.llm.investigation.team_knowledge import Knowledge, TeamKnowledge
+from incident_commander.llm.investigation.tools import ToolError
+from incident_commander.server.cli.checks.knowledge import knowledge_rows
+from incident_commander.server.operating.preflight import CHECKS
+from tests.llm.endpoints import services_of
+from tests.llm.incident import overview_with
+from tests.llm.model_server import model_server
+from tests.llm.scripted import ScriptedChat, Sent, answer
+from tests.llm.team import flag_server
+from tests.llm.team.test_runbooks import alert
 from tests.running import REPOSITORY
 
 TOKEN = "kept-from-everyone"

@@ -9,16 +9,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.cli.checks.knowledge import knowledge_rows
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.reasoning import Answered, Asked, Passage
-from incident_commander.domain.settings import BadSettings, Settings
-from incident_commander.reasoning.investigation.runbooks import links
-from incident_commander.reasoning.investigation.runbooks.links import RunbookSites
-from incident_commander.reasoning.investigation.runbooks.pages import page_lines
-from incident_commander.reasoning.investigation.team_knowledge import Knowledge, TeamKnowledge
-from incident_commander.reasoning.reasoner import LOCAL
+from incident_commander.core.alert import Alert
+from incident_commander.core.llm.requests import Answered, Asked, Passage
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.llm.investigation.runbooks import links
+from incident_commander.llm.investigation.runbooks.links import RunbookSites
+from incident_commander.llm.investigation.runbooks.pages import page_lines
+from incident_commander.llm.investigation.team_knowledge import Knowledge, TeamKnowledge
+from incident_commander.llm.reasoner import LOCAL
+from incident_commander.server.cli.checks.knowledge import knowledge_rows
 from tests.http_server import QuietHandler, http_server
 
 MARKDOWN = """---

@@ -10,7 +10,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from ...running import REPOSITORY
+from tests.running import REPOSITORY
+
 from ..aws import minds as said
 from ..aws.all_services import all_services, settings_of
 from ..aws.front import Front

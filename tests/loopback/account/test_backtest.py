@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.telemetry import Window
-from incident_commander.telemetry.aws import AwsAt, aws_sources
-from incident_commander.telemetry.aws.permissions import READING
-from incident_commander.telemetry.aws.place import iam_action
+from incident_commander.core.telemetry import Window
+from incident_commander.platforms.aws.telemetry import AwsAt, aws_sources
+from incident_commander.platforms.aws.telemetry.permissions import READING
+from incident_commander.platforms.aws.telemetry.place import iam_action
+from tests.forked import run_command
 
-from ...forked import run_command
 from ..aws.client import REGION
 from ..aws.cloud import Cloud, metric, moment
 from ..aws.front import Front

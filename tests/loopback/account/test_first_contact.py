@@ -6,8 +6,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.cli import command_line
-from incident_commander.telemetry.aws import place
+from incident_commander.platforms.aws.telemetry import place
+from incident_commander.server.cli import command_line
 
 from ..aws.cases import ACCOUNT
 from ..aws.client import REGION

@@ -6,8 +6,8 @@ from datetime import UTC, datetime
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.cli import command_line
-from incident_commander.telemetry.aws.permissions import READING
+from incident_commander.platforms.aws.telemetry.permissions import READING
+from incident_commander.server.cli import command_line
 
 from ..aws.ai.test_practice_with_services import APPLICATION, EVERY_SERVICE
 from ..aws.cases import ACCOUNT

@@ -13,11 +13,12 @@ from mcp import Client, MCPError, StdioServerParameters
 from mcp.client.stdio import stdio_client
 from mcp.client.streamable_http import streamable_http_client
 
-from ... import http_client
-from ...access.team import team_in
-from ...api.acting import ACTING, TOKEN
-from ...running import REPOSITORY, free_port, wait_until
-from ...views.test_defects import OWN_NOTE, SELECTOR, diagnosed
+from tests import http_client
+from tests.core.access.team import team_in
+from tests.running import REPOSITORY, free_port, wait_until
+from tests.web.api.acting import ACTING, TOKEN
+from tests.web.views.test_defects import OWN_NOTE, SELECTOR, diagnosed
+
 from ..aws.all_services import all_services, settings_of
 from ..aws.client import REGION
 from ..aws.reading.test_incident import ended_incident

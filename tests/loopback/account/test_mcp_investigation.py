@@ -3,11 +3,11 @@
 import httpx2
 import pytest
 
-from incident_commander.response.wider_telemetry import WiderTelemetry
+from incident_commander.incidents.model.wider_telemetry import WiderTelemetry
+from tests.core.access.team import URL, team_in
+from tests.web.api.acting import ACTING
+from tests.web.views.asking import LINE, with_logs
 
-from ...access.team import URL, team_in
-from ...api.acting import ACTING
-from ...views.asking import LINE, with_logs
 from .test_mcp import READING, TELEMETRY, called, over_http, refusal
 
 pytestmark = pytest.mark.loopback

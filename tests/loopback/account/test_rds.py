@@ -6,13 +6,13 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.aws import Aws
-from incident_commander.domain.telemetry import Observations, Topology
-from incident_commander.telemetry.aws.estate import DbInstance, Inventory
-from incident_commander.telemetry.aws.place import Place
-from incident_commander.telemetry.aws.rds import RdsFindings
-from incident_commander.telemetry.aws.rds.load import without_literals
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.telemetry import Observations, Topology
+from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.platforms.aws.telemetry.estate import DbInstance, Inventory
+from incident_commander.platforms.aws.telemetry.place import Place
+from incident_commander.platforms.aws.telemetry.rds import RdsFindings
+from incident_commander.platforms.aws.telemetry.rds.load import without_literals
 
 from ..aws.client import REGION
 from ..aws.cloud import HOUR, NOON, WHERE

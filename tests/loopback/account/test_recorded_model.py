@@ -5,11 +5,11 @@ import os
 
 import pytest
 
-from incident_commander.reasoning.chat import ANSWER, ToolUse
-from incident_commander.replay.recording import load_recording
-from incident_commander.views.recording.services import services_view
+from incident_commander.demo.replay.recording import load_recording
+from incident_commander.llm.chat import ANSWER, ToolUse
+from incident_commander.web.views.recording.services import services_view
 from tests.forked import run_command
-from tests.reasoning.model_server import model_server
+from tests.llm.model_server import model_server
 
 from .stand_in_recordings import record
 

@@ -12,8 +12,8 @@ import pytest
 from botocore.session import get_session
 from pydantic import BaseModel
 
-from incident_commander.domain.breaker import Breaker
-from incident_commander.domain.ports import SourceUnavailable
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.utilities.breaker import Breaker
 from incident_commander.telemetry.json_api import ApiError
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource, load_queries
 from incident_commander.telemetry.prometheus.client import PrometheusClient
@@ -21,10 +21,10 @@ from incident_commander.telemetry.prometheus.cloudwatch import with_resource_nam
 from incident_commander.telemetry.prometheus.readings import MetricDefinition
 from incident_commander.telemetry.prometheus.sigv4 import Signing, SigV4
 from incident_commander.telemetry.source import SourceMisconfigured
+from tests import http_client
+from tests.http_server import QuietHandler, http_server
+from tests.telemetry.prometheus.past import remembering
 
-from ... import http_client
-from ...http_server import QuietHandler, http_server
-from ...telemetry.prometheus.past import remembering
 from .test_fixtures import doctor
 
 pytestmark = pytest.mark.loopback

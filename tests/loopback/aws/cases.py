@@ -8,11 +8,11 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Literal
 
-from incident_commander.actions.aws import Resources
-from incident_commander.actions.aws.operations.systems import Automation
-from incident_commander.actions.catalogue import Means, ResourceType, load_catalogue
-from incident_commander.domain.base import JsonObject, ServiceName
-from incident_commander.domain.plan import ActionName, Argument
+from incident_commander.core.base import JsonObject, ServiceName
+from incident_commander.core.fixes.plan import ActionName, Argument
+from incident_commander.fixes.catalogue import Means, ResourceType, load_catalogue
+from incident_commander.platforms.aws.actions import Resources
+from incident_commander.platforms.aws.actions.operations.systems import Automation
 
 from .client import REGION, Client, client_of
 from .front import Front

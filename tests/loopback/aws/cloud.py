@@ -5,15 +5,15 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
-from incident_commander.aws import Account, Aws
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.breaker import Breaker
-from incident_commander.domain.telemetry import Window
-from incident_commander.telemetry.aws.inventory import InventoryCache
-from incident_commander.telemetry.aws.listing import Lister
-from incident_commander.telemetry.aws.place import Place
-from incident_commander.telemetry.aws.readings import load_readings
-from incident_commander.telemetry.aws.resource_types import RESOURCE_TYPES
+from incident_commander.core.aws.sdk import Account, Aws
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Window
+from incident_commander.core.utilities.breaker import Breaker
+from incident_commander.platforms.aws.resource_types import RESOURCE_TYPES
+from incident_commander.platforms.aws.telemetry.inventory import InventoryCache
+from incident_commander.platforms.aws.telemetry.metrics.listing import Lister
+from incident_commander.platforms.aws.telemetry.metrics.readings import load_readings
+from incident_commander.platforms.aws.telemetry.place import Place
 
 from .cases import ACCOUNT
 from .client import REGION

@@ -11,15 +11,15 @@ import httpx
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.actions.aws import Accounts, AwsExecutor, Resources
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.aws import Aws, Limits
-from incident_commander.domain.incident import ClockKind
-from incident_commander.domain.plan import ActionName
-from incident_commander.store import Database
+from incident_commander.core.aws.sdk import Aws, Limits
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.incident import ClockKind
+from incident_commander.core.store import Database
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.platforms.aws.actions import Accounts, AwsExecutor, Resources
+from tests import http_client
+from tests.core.store.databases import sqlite_home
 
-from ... import http_client
-from ...store.databases import sqlite_home
 from ..amazon import amazon
 from .cases import World
 from .client import REGION

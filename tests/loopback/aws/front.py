@@ -15,7 +15,8 @@ from uuid import uuid4
 
 import httpx
 
-from ...http_server import QuietHandler, http_server
+from tests.http_server import QuietHandler, http_server
+
 from . import protocol
 from .protocol import Answer, Refusal, Request, Response
 

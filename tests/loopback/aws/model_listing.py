@@ -3,8 +3,8 @@
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
-from incident_commander.reasoning.embedding import TITAN
-from incident_commander.reasoning.models import load_models
+from incident_commander.llm.models import load_models
+from incident_commander.llm.retrieval.embedding import TITAN
 
 from .cases import ACCOUNT
 from .client import REGION

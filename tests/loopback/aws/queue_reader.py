@@ -4,14 +4,14 @@ import asyncio
 import sys
 from pathlib import Path
 
-from incident_commander.aws import Aws
-from incident_commander.domain.base import IncidentId
-from incident_commander.ingest import Intake
-from incident_commander.ingest.queue_messages import Queue
-from incident_commander.ingest.sqs import SqsConsumer
+from incident_commander.alerts import Intake
+from incident_commander.alerts.queue_messages import Queue
+from incident_commander.alerts.sqs import SqsConsumer
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.base import IncidentId
+from tests.alerts.worlds import Worlds
+from tests.core.store.databases import opened
 
-from ...ingest.worlds import Worlds
-from ...store.databases import opened
 from .client import REGION
 from .conftest import LIMITS
 

@@ -5,17 +5,17 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
 
-from incident_commander.aws import Aws
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.reasoning import Answered, Asked, Outcome, Passage
-from incident_commander.domain.usage import AiService, ReasoningTask
-from incident_commander.reasoning.converse import Guardrail
-from incident_commander.reasoning.costs.prices import load_prices
-from incident_commander.reasoning.embedding import Embedding
-from incident_commander.reasoning.guarding import Guarding
-from incident_commander.reasoning.knowledge import AskOrganisation, KnowledgeBase
-from incident_commander.reasoning.library import runbooks
-from incident_commander.reasoning.remembering import AgentCore, BedrockAgent, Remembering
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.base import IncidentId
+from incident_commander.core.llm.requests import Answered, Asked, Outcome, Passage
+from incident_commander.core.llm.usage import AiService, ReasoningTask
+from incident_commander.llm.converse import Guardrail
+from incident_commander.llm.costs.prices import load_prices
+from incident_commander.llm.guarding import Guarding
+from incident_commander.llm.retrieval.embedding import Embedding
+from incident_commander.llm.retrieval.knowledge import AskOrganisation, KnowledgeBase
+from incident_commander.llm.retrieval.library import runbooks
+from incident_commander.llm.retrieval.remembering import AgentCore, BedrockAgent, Remembering
 
 from .front import Front
 from .protocol import Answer, Refusal

@@ -3,8 +3,8 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from incident_commander.actions.aws import Resources
-from incident_commander.domain.findings import Cure
+from incident_commander.core.diagnosis.findings import Cure
+from incident_commander.platforms.aws.actions import Resources
 
 from .cases import ACCOUNT, CATALOGUE, SERVICE, World, ecs, function, group, scalable_target
 from .client import REGION

@@ -3,7 +3,7 @@
 import pytest
 from pydantic import BaseModel, Field
 
-from incident_commander.aws import (
+from incident_commander.core.aws.sdk import (
     Aws,
     AwsError,
     BadAnswer,

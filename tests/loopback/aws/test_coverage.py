@@ -4,10 +4,10 @@ import re
 
 import pytest
 
-from incident_commander.actions.aws.webhook import Webhook
-from incident_commander.domain.plan import ActionName
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.platforms.aws.actions.webhook import Webhook
+from tests.running import REPOSITORY
 
-from ...running import REPOSITORY
 from .cases import CASES, CATALOGUE
 
 pytestmark = pytest.mark.loopback

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.onboarding.checks import account_rows
+from incident_commander.web.setup.checks import account_rows
 
 from .cases import ACCOUNT
 from .front import Front

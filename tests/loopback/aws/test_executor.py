@@ -5,15 +5,15 @@ from datetime import UTC, datetime
 
 import pytest
 
-from incident_commander.actions.aws import UNDO, Resources
-from incident_commander.actions.aws.operations.firewall import KEPT
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.actions.kill_switch import throw_kill_switch
-from incident_commander.aws import Aws
-from incident_commander.domain.base import JsonObject, ServiceName
-from incident_commander.domain.plan import Action, ActionName, Argument
-from incident_commander.domain.ports import ActionFailed, OutcomeUnknown
-from incident_commander.store import Database
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.base import JsonObject, ServiceName
+from incident_commander.core.fixes.plan import Action, ActionName, Argument
+from incident_commander.core.ports import ActionFailed, OutcomeUnknown
+from incident_commander.core.store import Database
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.policy.kill_switch import throw_kill_switch
+from incident_commander.platforms.aws.actions import UNDO, Resources
+from incident_commander.platforms.aws.actions.operations.firewall import KEPT
 
 from .cases import ACCOUNT, SERVICE, Prepared, World, deployment, ecs_tasks, parameter, rule, shard, web_acl
 from .conftest import LIMITS, MakeExecutor

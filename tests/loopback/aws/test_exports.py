@@ -9,7 +9,6 @@ from functools import partial
 from uuid import uuid4
 
 import pytest
-
 from incident_commander.aws import NoAnswer, Rejected
 from incident_commander.domain.impact import Range
 from incident_commander.domain.settings import Settings

@@ -4,10 +4,10 @@ import asyncio
 
 import pytest
 
-from incident_commander.actions.aws import UNDO
-from incident_commander.domain.plan import Action
-from incident_commander.domain.ports import ActionFailed, OutcomeUnknown
-from incident_commander.store import Database
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.ports import ActionFailed, OutcomeUnknown
+from incident_commander.core.store import Database
+from incident_commander.platforms.aws.actions import UNDO
 
 from .cases import CASES, CATALOGUE, SERVICE, Case, World
 from .conftest import LIMITS, MakeExecutor

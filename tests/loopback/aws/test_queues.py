@@ -13,17 +13,17 @@ from statistics import median_low
 import pytest
 from pydantic import JsonValue
 
-from incident_commander.aws import Aws
-from incident_commander.domain.base import IncidentId, JsonObject
-from incident_commander.ingest import Intake
-from incident_commander.ingest.queue_messages import BadQueue, Queue
-from incident_commander.ingest.sqs import QueueState, SqsConsumer, SqsConsumers, look_at
-from incident_commander.store import Database
+from incident_commander.alerts import Intake
+from incident_commander.alerts.queue_messages import BadQueue, Queue
+from incident_commander.alerts.sqs import QueueState, SqsConsumer, SqsConsumers, look_at
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.store import Database
+from tests.alerts.alarms import event, message
+from tests.alerts.worlds import Worlds
+from tests.core.store.databases import opened
+from tests.running import REPOSITORY, ProcessGroup, wait_until
 
-from ...ingest.alarms import event, message
-from ...ingest.worlds import Worlds
-from ...running import REPOSITORY, ProcessGroup, wait_until
-from ...store.databases import opened
 from .cases import ACCOUNT, World
 from .client import REGION
 from .conftest import LIMITS
@@ -85,7 +85,7 @@ class Desk:
 @pytest.fixture(autouse=True)
 def short_polls(monkeypatch):
     """Each test ends by waiting for its last long poll."""
-    monkeypatch.setattr("incident_commander.ingest.sqs.WAIT_SECONDS", 1)
+    monkeypatch.setattr("incident_commander.alerts.sqs.WAIT_SECONDS", 1)
 
 
 @pytest.fixture
@@ -258,7 +258,7 @@ async def test_what_cannot_be_read_goes_to_the_dead_letters_and_blocks_nothing(c
 async def test_without_a_dead_letter_queue_what_cannot_be_read_is_dropped_after_some_receives(
     context: Desk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("incident_commander.ingest.sqs._AGAIN_SECONDS", 0)
+    monkeypatch.setattr("incident_commander.alerts.sqs._AGAIN_SECONDS", 0)
     url = context.world.client("sqs").create_queue(QueueName=f"{context.world.name}-plain")["QueueUrl"]
     context.queue = Queue.at(str(url))
     context.send("poison")

@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from incident_commander.actions.aws import UNDO, permissions_in, statements_in
-from incident_commander.actions.settings import permission_for, setting_groups, setting_named
-from incident_commander.domain.ports import ActionFailed, OutcomeUnknown
+from incident_commander.core.ports import ActionFailed, OutcomeUnknown
+from incident_commander.fixes.settings import permission_for, setting_groups, setting_named
+from incident_commander.platforms.aws.actions import UNDO, permissions_in, statements_in
 
 from .cases import CATALOGUE
 from .setting_cases import SETTING_CASES, listed_function, listed_service, listing

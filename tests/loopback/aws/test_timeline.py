@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.aws import Aws
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.fixes.catalogue import load_catalogue
+from tests.incidents.scripted import ScriptedIncident, plan, scripted_incident
 
-from ...response.scripted import ScriptedIncident, plan, scripted_incident
 from .cases import SERVICE, World, parameter
 from .conftest import LIMITS, MakeExecutor
 from .front import Trouble

@@ -10,17 +10,17 @@ from cryptography.hazmat.primitives.asymmetric.ec import SECP256R1, generate_pri
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-from incident_commander.aws import Aws
-from incident_commander.consensus.aws_keys import SIGNING_ALGORITHM, KmsKeys, SecretKeys
-from incident_commander.consensus.ballots import BallotTooLong, ForeignBallot, signature_is_valid
-from incident_commander.consensus.certificate import verify_certificate
-from incident_commander.consensus.keys import Keyring
-from incident_commander.consensus.known_keys import UnusableKey, known_keys
-from incident_commander.consensus.rule import rule
-from incident_commander.consensus.tally import tally
-from incident_commander.domain.ballot import VOTERS
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.fixes.consensus.aws_keys import SIGNING_ALGORITHM, KmsKeys, SecretKeys
+from incident_commander.fixes.consensus.ballots import BallotTooLong, ForeignBallot, signature_is_valid
+from incident_commander.fixes.consensus.certificate import verify_certificate
+from incident_commander.fixes.consensus.keys import Keyring
+from incident_commander.fixes.consensus.known_keys import UnusableKey, known_keys
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.tally import tally
+from tests.fixes.consensus.ballot_box import INCIDENT, NOW, RIGHT, ballot, poll, sent
 
-from ...consensus.ballot_box import INCIDENT, NOW, RIGHT, ballot, poll, sent
 from .cases import World
 from .front import Front
 from .protocol import Answer, Refusal

@@ -11,15 +11,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import SecretStr
 
-from incident_commander.actions.aws import UNDO, BadSignature, Resources, verify
-from incident_commander.actions.aws.webhook import Webhook, sign
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.domain.base import JsonObject
-from incident_commander.domain.plan import ActionName, Argument
-from incident_commander.domain.ports import ActionFailed, OutcomeUnknown
+from incident_commander.core.base import JsonObject
+from incident_commander.core.fixes.plan import ActionName, Argument
+from incident_commander.core.ports import ActionFailed, OutcomeUnknown
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.platforms.aws.actions import UNDO, BadSignature, Resources, verify
+from incident_commander.platforms.aws.actions.webhook import Webhook, sign
+from tests import http_client
+from tests.http_server import QuietHandler, http_server
 
-from ... import http_client
-from ...http_server import QuietHandler, http_server
 from .cases import SERVICE
 from .conftest import MakeExecutor
 

@@ -10,9 +10,9 @@ import time
 from pathlib import Path
 
 from incident_commander.telemetry.prometheus import load_queries
+from tests import http_client
+from tests.telemetry.prometheus.exporters import RECORDING, exporters_in
 
-from ... import http_client
-from ...telemetry.prometheus.exporters import RECORDING, exporters_in
 from .servers import WAIT_SECONDS, Servers, running_servers
 
 _SAMPLE = re.compile(r"^(\w+)(?:\{(.*)\})? (\S+)$", re.MULTILINE)

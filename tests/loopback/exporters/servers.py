@@ -17,9 +17,9 @@ from pathlib import Path
 import httpx
 import psycopg
 
-from ...http_server import QuietHandler, http_server
-from ...postgres import postgres_server
-from ...running import ProcessGroup, free_port, require_program, wait_until
+from tests.http_server import QuietHandler, http_server
+from tests.postgres import postgres_server
+from tests.running import ProcessGroup, free_port, require_program, wait_until
 
 WAIT_SECONDS = 120.0
 REFUSED = 5

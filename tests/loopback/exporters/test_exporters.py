@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.telemetry import MetricSeries, Window
+from incident_commander.core.telemetry import MetricSeries, Window
+from tests.telemetry.prometheus.exporters import READS, RECORDING, exporters_in, steady_values
+from tests.telemetry.prometheus.past import Past, read, remembering, source_at
 
-from ...telemetry.prometheus.exporters import READS, RECORDING, exporters_in, steady_values
-from ...telemetry.prometheus.past import Past, read, remembering, source_at
 from ..monitoring import prometheus
 from .record import record
 from .servers import WAIT_SECONDS, Servers, running_servers

@@ -12,8 +12,9 @@ from pathlib import Path
 import httpx
 import pytest
 
-from ... import http_client
-from ...running import REPOSITORY, ProcessGroup, free_port
+from tests import http_client
+from tests.running import REPOSITORY, ProcessGroup, free_port
+
 from .kubelet import Kubelet
 
 PROGRAMS = REPOSITORY / ".data/kubernetes/bin"

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.actions.kubernetes.roles import roles_for
-from incident_commander.domain.cluster import Workload
-from incident_commander.kube.clusters_file import Cluster, load_clusters
-from incident_commander.kube.rights import NOT_NAMESPACED, READ
+from incident_commander.core.kubernetes import Workload
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.platforms.kubernetes.actions.roles import roles_for
+from incident_commander.platforms.kubernetes.client.clusters_file import Cluster, load_clusters
+from incident_commander.platforms.kubernetes.client.rights import NOT_NAMESPACED, READ
+from tests.running import wait_until
 
-from ...running import wait_until
 from .cluster import SECONDS, ControlPlane
 from .kubelet import Handler, serving
 

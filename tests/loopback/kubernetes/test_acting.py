@@ -11,14 +11,14 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.actions.kubernetes.executor import KubernetesExecutor
-from incident_commander.connections import executor_of
-from incident_commander.domain.ports import ActionFailed
-from incident_commander.domain.settings import Settings
+from incident_commander.core.ports import ActionFailed
+from incident_commander.core.settings import Settings
+from incident_commander.platforms.kubernetes.actions.executor import KubernetesExecutor
+from incident_commander.server.connections import executor_of
 from incident_commander.telemetry.unconfigured import WallClock
+from tests.core.store.databases import opened
+from tests.running import REPOSITORY, ProcessGroup
 
-from ...running import REPOSITORY, ProcessGroup
-from ...store.databases import opened
 from .cluster import SECONDS
 from .team import CATALOGUE, IMAGE, SECRET, Team, container, until
 

@@ -5,10 +5,11 @@ import json
 
 import pytest
 
-from ...cli.test_diagnose_cluster import diagnose
-from ...cli.test_mistakes import run
-from ...response.serving import commander, handed_over, post
-from ...store.databases import sqlite_home
+from tests.core.store.databases import sqlite_home
+from tests.incidents.serving import commander, handed_over, post
+from tests.server.cli.test_diagnose_cluster import diagnose
+from tests.server.cli.test_mistakes import run
+
 from .team import SECRET, Team, until
 
 

@@ -5,10 +5,10 @@ from copy import deepcopy
 
 import pytest
 
-from incident_commander.domain.cluster import KINDS
+from incident_commander.core.kubernetes import KINDS
+from tests.platforms.kubernetes.defects import test_add_ons, test_checks
+from tests.platforms.kubernetes.defects.shop import Shop
 
-from ...analysis.cluster import test_add_ons, test_checks
-from ...analysis.cluster.shop import Shop
 from .team import until
 
 pytestmark = pytest.mark.loopback

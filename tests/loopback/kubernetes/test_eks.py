@@ -8,7 +8,7 @@ import boto3
 import httpx
 import pytest
 
-from incident_commander.kube.clusters_file import Cluster
+from incident_commander.platforms.kubernetes.client.clusters_file import Cluster
 
 from .cluster import SECONDS, ControlPlane
 from .kubelet import Handler, serving

@@ -10,10 +10,10 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.analysis.cluster import defects_in
-from incident_commander.domain.cluster import Event
-from incident_commander.domain.findings import Defect
-from incident_commander.kube.rights import NOT_NAMESPACED
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.kubernetes import Event
+from incident_commander.platforms.kubernetes.client.rights import NOT_NAMESPACED
+from incident_commander.platforms.kubernetes.defects import defects_in
 
 from . import faults
 from .cluster import SECONDS

@@ -4,10 +4,10 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.analysis.changes.reverting import revert_text
-from incident_commander.domain.telemetry import Observations
-from incident_commander.kube.rights import GITOPS
+from incident_commander.core.telemetry import Observations
+from incident_commander.diagnosis.changes.reverting import revert_text
+from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.platforms.kubernetes.client.rights import GITOPS
 
 from .team import Team, container, until
 from .test_reading import hour, reading

@@ -12,14 +12,14 @@ from pathlib import Path
 import httpx
 import pytest
 
-from incident_commander.actions.kubernetes.roles import roles_for
-from incident_commander.domain.release import RELEASE
-from incident_commander.domain.settings import Settings
-from incident_commander.ui.hosting.build import built_pages
-from incident_commander.ui.hosting.cache import cache_folder
+from incident_commander.core.release import RELEASE
+from incident_commander.core.settings import Settings
+from incident_commander.platforms.kubernetes.actions.roles import roles_for
+from incident_commander.web.ui.hosting.build import built_pages
+from incident_commander.web.ui.hosting.cache import cache_folder
+from tests.running import REPOSITORY, ProcessGroup
+from tests.server.operating.commands import run
 
-from ...operating.commands import run
-from ...running import REPOSITORY, ProcessGroup
 from .cluster import SECONDS
 from .kubelet import MERGE
 from .team import CATALOGUE, Team, until

@@ -15,16 +15,16 @@ import numpy as np
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.composition import Commander
-from incident_commander.domain.cluster import Workload
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import MetricSeries, Window
-from incident_commander.response.stage_context import load_record
-from incident_commander.telemetry.kubernetes.source import KubernetesSource
+from incident_commander.core.kubernetes import Workload
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import MetricSeries, Window
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.platforms.kubernetes.telemetry.source import KubernetesSource
+from incident_commander.server.composition import Commander
 from incident_commander.telemetry.unconfigured import WallClock, live_environment
+from tests.core.store.databases import sqlite_home
+from tests.incidents.serving import commander, first, handed_over
 
-from ...response.serving import commander, first, handed_over
-from ...store.databases import sqlite_home
 from .team import ACTIONS, IMAGE, SECRET, Team, container, long, until
 
 pytestmark = pytest.mark.loopback

@@ -8,8 +8,9 @@ from contextlib import ExitStack
 
 import pytest
 
-from ... import http_client
-from ...running import free_port, wait_until
+from tests import http_client
+from tests.running import free_port, wait_until
+
 from ..installation import installation
 from ..monitoring import Rule, alertmanager, prometheus
 from ..test_real_service import the_incident, timeline

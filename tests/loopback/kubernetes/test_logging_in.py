@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from incident_commander.onboarding.checks import cluster_action_rows
+from incident_commander.web.setup.checks import cluster_action_rows
 
 from .cluster import ADMIN
 from .team import Team

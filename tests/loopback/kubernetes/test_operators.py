@@ -2,9 +2,9 @@
 
 import pytest
 
-from incident_commander.analysis.cluster import defects_in
-from incident_commander.domain.cluster import Custom
-from incident_commander.kube.clusters_file import ClustersError
+from incident_commander.core.kubernetes import Custom
+from incident_commander.platforms.kubernetes.client.clusters_file import ClustersError
+from incident_commander.platforms.kubernetes.defects import defects_in
 
 from .team import SECRET, until
 from .test_reading import reading

@@ -15,18 +15,18 @@ from joserfc import jwt
 from joserfc.jwk import ECKey
 from typer.testing import CliRunner
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.analysis.cluster import defects_in
-from incident_commander.cli import command_line
-from incident_commander.domain.cluster import KINDS, Pod, Service
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import LAST_WORDS, Window
-from incident_commander.kube.client import Kube
-from incident_commander.kube.clusters_file import Cluster
-from incident_commander.kube.mirror import Mirror
-from incident_commander.kube.rights import READ
-from incident_commander.response.observe import observe
-from incident_commander.telemetry.kubernetes import KubernetesSource
+from incident_commander.core.kubernetes import KINDS, Pod, Service
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import LAST_WORDS, Window
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
+from incident_commander.platforms.kubernetes.client.client import Kube
+from incident_commander.platforms.kubernetes.client.clusters_file import Cluster
+from incident_commander.platforms.kubernetes.client.mirror import Mirror
+from incident_commander.platforms.kubernetes.client.rights import READ
+from incident_commander.platforms.kubernetes.defects import defects_in
+from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
+from incident_commander.server.cli import command_line
 from incident_commander.telemetry.merging import MergedChanges
 from incident_commander.telemetry.sources import Sources, with_kubernetes
 from incident_commander.telemetry.unconfigured import NoTelemetry
@@ -269,7 +269,7 @@ async def test_slow_cut_and_foreign_answers_are_gaps(team: Team) -> None:
 
 async def test_a_long_list_is_followed_by_watches_and_read_again_when_one_expires(team: Team, monkeypatch) -> None:
     for module in ("client", "mirror"):
-        monkeypatch.setattr(f"incident_commander.kube.{module}.PAGE", 2)
+        monkeypatch.setattr(f"incident_commander.platforms.kubernetes.client.{module}.PAGE", 2)
     requests, expire = [], {"continue="}
 
     def disturb(request, forward):

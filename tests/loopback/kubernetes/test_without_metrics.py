@@ -11,20 +11,20 @@ import httpx
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.agents.postmortem import postmortem
-from incident_commander.backtest.past import Past, PastClock, Patience
-from incident_commander.cli import command_line
-from incident_commander.composition import Commander
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.replay.incident_case import NotExportable, incident_case
-from incident_commander.response.stage_context import load_record
+from incident_commander.core.record import IncidentRecord
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.backtest.past import Past, PastClock, Patience
+from incident_commander.incidents.export.incident_case import NotExportable, incident_case
+from incident_commander.incidents.postmortem import postmortem
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.server.cli import command_line
+from incident_commander.server.composition import Commander
 from incident_commander.telemetry.sources import Sources, with_kubernetes
 from incident_commander.telemetry.unconfigured import NoTelemetry, WallClock
+from tests import http_client
+from tests.incidents.serving import first, handed_over
+from tests.running import wait_until
 
-from ... import http_client
-from ...response.serving import first, handed_over
-from ...running import wait_until
 from ..installation import processes
 from ..test_real_service import the_incident, timeline
 from .team import ADDED_RIGHTS, SECRET, Team, container, long, until

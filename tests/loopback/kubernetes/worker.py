@@ -4,13 +4,12 @@ import asyncio
 import sys
 from pathlib import Path
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.actions.kubernetes.executor import KubernetesExecutor
-from incident_commander.domain.plan import Action
-from incident_commander.kube.clusters_file import load_clusters
+from incident_commander.core.fixes.plan import Action
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.platforms.kubernetes.actions.executor import KubernetesExecutor
+from incident_commander.platforms.kubernetes.client.clusters_file import load_clusters
 from incident_commander.telemetry.unconfigured import WallClock
-
-from ...store.databases import opened
+from tests.core.store.databases import opened
 
 
 async def run(file: Path, action: Action) -> None:

@@ -8,10 +8,9 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from incident_commander.domain.event import Update
-from incident_commander.paging.channels import AppriseNotifier, BadChannel, channels_of
-
-from ...http_server import QuietHandler, http_server
+from incident_commander.core.event import Update
+from incident_commander.oncall.channels import AppriseNotifier, BadChannel, channels_of
+from tests.http_server import QuietHandler, http_server
 
 # Apprise loads all of its plugins at once, and one of them uses a module that Python 3.11 deprecates.
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")

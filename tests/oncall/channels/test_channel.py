@@ -14,11 +14,10 @@ from apprise.plugins.jira import JIRA_API_LOOKUP
 from apprise.plugins.opsgenie import OPSGENIE_API_LOOKUP
 from pydantic import JsonValue
 
-from incident_commander.paging.channels import Channel, Message
-from incident_commander.paging.channels.answers import RateLimit, Refusal
-
-from ...loopback.receiver import Receiver, receiving
-from ...telemetry.json_server import Reply, json_server
+from incident_commander.oncall.channels import Channel, Message
+from incident_commander.oncall.channels.answers import RateLimit, Refusal
+from tests.loopback.receiver import Receiver, receiving
+from tests.telemetry.json_server import Reply, json_server
 
 # Apprise loads all of its plugins at once, and one of them uses a module that Python 3.11 deprecates.
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")

@@ -8,7 +8,7 @@ from apprise import Apprise
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.paging.channels.message import Message, fitted
+from incident_commander.oncall.channels.message import Message, fitted
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 

@@ -17,9 +17,9 @@ from apprise.plugins.guilded import NotifyGuilded
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from incident_commander.paging.channels.answers import RateLimit, observed_requests
-from incident_commander.paging.channels.channel import Channel
-from incident_commander.paging.channels.observed_plugins import _observed_class
+from incident_commander.oncall.channels.answers import RateLimit, observed_requests
+from incident_commander.oncall.channels.channel import Channel
+from incident_commander.oncall.channels.observed_plugins import _observed_class
 from tests.running import free_port
 
 from .test_channel import DOWN, Reply, json_server

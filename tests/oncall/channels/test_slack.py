@@ -5,10 +5,9 @@ from collections.abc import Iterator
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.domain.base import JsonObject
-from incident_commander.paging.channels import BadSlack, SlackOverHttps, SlackRefused
-
-from ...loopback.slack import BOT_TOKEN, CHANNEL, LoopbackSlack, slack
+from incident_commander.core.base import JsonObject
+from incident_commander.oncall.channels import BadSlack, SlackOverHttps, SlackRefused
+from tests.loopback.slack import BOT_TOKEN, CHANNEL, LoopbackSlack, slack
 
 MESSAGE: JsonObject = {
     "text": "hello",

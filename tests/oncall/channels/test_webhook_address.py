@@ -3,7 +3,7 @@
 import pytest
 from apprise import Apprise
 
-from incident_commander.paging.channels.webhook_address import notification_url
+from incident_commander.oncall.channels.webhook_address import notification_url
 
 
 @pytest.mark.parametrize(

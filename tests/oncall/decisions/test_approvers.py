@@ -4,11 +4,11 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.domain.plan import ApprovalRequest
-from incident_commander.store.manual_changes import append
+from incident_commander.core.fixes.plan import ApprovalRequest
+from incident_commander.core.store.manual_changes import append
 
-from .outage import SCALE
-from .team import team
+from ..outage import SCALE
+from ..team import team
 
 ROUTES = 'routes = [{ services = "db", notify = "dba" }, { notify = "ana", then = "ben" }]'
 WAITING = "ana: CRITICAL, waiting for an approver"

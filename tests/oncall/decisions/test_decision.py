@@ -2,11 +2,11 @@
 
 import pytest
 
-from incident_commander.domain.alert import Severity
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.paging.decisions import history
+from incident_commander.core.alert import Severity
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.oncall.decisions import history
 
-from .outage import CHECKOUT, ORDERS, SCALE, Outage, diagnosis
+from ..outage import CHECKOUT, ORDERS, SCALE, Outage, diagnosis
 
 TITLE = "HighErrorRatio on checkout"
 

@@ -2,15 +2,15 @@
 
 import pytest
 
-from incident_commander.access.accounts import Accounts
-from incident_commander.domain.settings import Settings
-from incident_commander.paging.decisions.due_pages import page
-from incident_commander.paging.decisions.histories import paging_inputs
-from incident_commander.paging.personal.service import PersonalChannels
-from incident_commander.paging.reachability import REACHES_NOBODY, has_fallback, lost_routes
-from incident_commander.views.dashboard.health import health_summary
+from incident_commander.core.access.accounts import Accounts
+from incident_commander.core.settings import Settings
+from incident_commander.oncall.decisions.due_pages import page
+from incident_commander.oncall.decisions.histories import paging_inputs
+from incident_commander.oncall.personal.service import PersonalChannels
+from incident_commander.oncall.reachability import REACHES_NOBODY, has_fallback, lost_routes
+from incident_commander.web.views.dashboard.health import health_summary
 
-from .team import team
+from ..team import team
 
 ROUTES = """
 routes = [

@@ -4,16 +4,16 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.domain.alert import DECLARED_SOURCE
-from incident_commander.domain.slack_names import slack_name
-from incident_commander.paging.silences import IncidentSilenceAsked, is_silenced, silence_incident
-from incident_commander.paging.trial_mode.switch import TrialModeSwitch
-from incident_commander.response.assignment import take
-from incident_commander.response.people import edits
-from incident_commander.response.people.requests import SnoozeAsked
+from incident_commander.core.alert import DECLARED_SOURCE
+from incident_commander.core.oncall.slack_names import slack_name
+from incident_commander.incidents.people import edits
+from incident_commander.incidents.people.assignment import take
+from incident_commander.incidents.people.requests import SnoozeAsked
+from incident_commander.oncall.silences import IncidentSilenceAsked, is_silenced, silence_incident
+from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
 
-from .on_call.away import AwayTeam
-from .team import team
+from ..duty.away import AwayTeam
+from ..team import team
 
 ROUTES = 'routes = [{ notify = ["ana", "chat"], then = "ben", take_within_minutes = 5 }]'
 PAGED = ["ana: CRITICAL, needs you", "chat: CRITICAL, needs you"]

@@ -4,13 +4,13 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.paging.decisions.teams import Responder
-from incident_commander.paging.trial_mode.switch import TrialModeSwitch
-from incident_commander.response.assignment import acknowledge
-from incident_commander.response.manual import NotPossible
-from incident_commander.response.people.assignees import UnknownPerson
+from incident_commander.incidents.people.assignees import UnknownPerson
+from incident_commander.incidents.people.assignment import acknowledge
+from incident_commander.incidents.people.manual import NotPossible
+from incident_commander.oncall.decisions.teams import Responder
+from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
 
-from .team import PEOPLE, team
+from ..team import PEOPLE, team
 
 MORE_PEOPLE = f"""{PEOPLE}
 people.eve.notify = "json://eve.example"

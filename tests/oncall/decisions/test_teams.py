@@ -1,12 +1,12 @@
 """A handover pages the new holder, and one team's acknowledgement does not stop another team's escalation."""
 
-from incident_commander.paging.decisions.teams import Responder
-from incident_commander.paging.routes.routing_file import load_routing
-from incident_commander.response.assignment import acknowledge, take
-from incident_commander.response.people.edits import edit
-from incident_commander.response.people.requests import EditAsked
+from incident_commander.incidents.people.assignment import acknowledge, take
+from incident_commander.incidents.people.edits import edit
+from incident_commander.incidents.people.requests import EditAsked
+from incident_commander.oncall.decisions.teams import Responder
+from incident_commander.oncall.routes.routing_file import load_routing
 
-from .team import team
+from ..team import team
 
 CHAIN = '[[routes]]\nnotify = "ana"\nthen = ["ben", "cy"]\ntake_within_minutes = 1\n'
 TWO_TEAMS = f'[[routes]]\nlabels.team = "db"\nnotify = "dba"\nthen = "cy"\ntake_within_minutes = 1\n{CHAIN}'

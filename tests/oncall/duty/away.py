@@ -2,14 +2,14 @@
 
 from datetime import timedelta
 
-from incident_commander.domain.override import Override
-from incident_commander.paging.on_call.absences.requests import AbsenceAsked, Actor, CoverAsked
-from incident_commander.paging.on_call.absences.service import Absences
-from incident_commander.paging.on_call.absences.shifts import shifts_in
-from incident_commander.paging.on_call.overrides import Overrides
-from incident_commander.paging.on_call.stored_overrides import new_override_id, store_overrides, stored_overrides
-from incident_commander.paging.routes.routing_file import load_routing
-from tests.paging.team import MONDAY_NOON, PEOPLE, Team
+from incident_commander.core.oncall.override import Override
+from incident_commander.oncall.duty.absences.requests import AbsenceAsked, Actor, CoverAsked
+from incident_commander.oncall.duty.absences.service import Absences
+from incident_commander.oncall.duty.absences.shifts import shifts_in
+from incident_commander.oncall.duty.overrides import Overrides
+from incident_commander.oncall.duty.stored_overrides import new_override_id, store_overrides, stored_overrides
+from incident_commander.oncall.routes.routing_file import load_routing
+from tests.oncall.team import MONDAY_NOON, PEOPLE, Team
 
 
 def rotation(name, *people, turns="weekly"):

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.access.team import Team, team_in
-from tests.paging.schedules.teams import WEEKLY, routes_file
+from tests.core.access.team import Team, team_in
+from tests.oncall.schedules.teams import WEEKLY, routes_file
 
 ROTATION = WEEKLY.replace("2026-03-16", "2020-01-06")
 PAIR = ROTATION.replace('["ana", "ben"]', '[["ana", "ben"]]')

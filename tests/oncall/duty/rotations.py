@@ -4,12 +4,12 @@ import contextlib
 from dataclasses import dataclass
 from datetime import timedelta
 
-from incident_commander.domain.base import utc_now
-from incident_commander.onboarding.routes_editor import RoutesEditor
-from incident_commander.paging.on_call.overrides import OverrideAsked
-from incident_commander.views.on_call.forms import FORMS
-from incident_commander.views.on_call.forms.fields import Draft
-from tests.access.team import Team, team_in
+from incident_commander.core.base import utc_now
+from incident_commander.oncall.duty.overrides import OverrideAsked
+from incident_commander.oncall.routes.editor import RoutesEditor
+from incident_commander.web.views.on_call.forms import FORMS
+from incident_commander.web.views.on_call.forms.fields import Draft
+from tests.core.access.team import Team, team_in
 
 PATH = "/api/on-call/routes"
 PEOPLE = ("ana", "ben", "cleo", "dev")

@@ -8,13 +8,13 @@ from random import Random
 
 import pytest
 
-from incident_commander.access.rights import Forbidden
-from incident_commander.paging.on_call.absences.requests import AbsenceAsked, AlreadyCovered, BadAbsence
-from incident_commander.paging.on_call.changes import Unconfirmed
-from incident_commander.views.card.cover import cover_page
-from incident_commander.views.on_call.absences import decided_overview
-from tests.paging.team import PEOPLE, team
-from tests.store.databases import sqlite_home
+from incident_commander.core.access.rights import Forbidden
+from incident_commander.oncall.duty.absences.requests import AbsenceAsked, AlreadyCovered, BadAbsence
+from incident_commander.oncall.duty.changes import Unconfirmed
+from incident_commander.web.views.card.cover import cover_page
+from incident_commander.web.views.on_call.absences import decided_overview
+from tests.core.store.databases import sqlite_home
+from tests.oncall.team import PEOPLE, team
 
 from .away import AwayTeam, day, own, rotation, routes
 from .conftest import APPRISE

@@ -6,10 +6,10 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.domain.base import utc_now
-from incident_commander.paging.on_call.absences import decisions
-from incident_commander.paging.on_call.changes import Unconfirmed
-from tests.api.served import assert_refused
+from incident_commander.core.base import utc_now
+from incident_commander.oncall.duty.absences import decisions
+from incident_commander.oncall.duty.changes import Unconfirmed
+from tests.web.api.served import assert_refused
 
 from .conftest import APPRISE
 from .rotations import page_with, routes, with_two_rotations

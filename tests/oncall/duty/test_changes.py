@@ -6,23 +6,23 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.cli.checks.notifications import notifications as doctor
-from incident_commander.domain.base import utc_now
-from incident_commander.onboarding import routes_review
-from incident_commander.onboarding.saved import load_saved_with_routes
-from incident_commander.paging.matching import RouteCriteria
-from incident_commander.paging.on_call.changes import Unconfirmed
-from incident_commander.paging.on_call.roster import OnCall
-from incident_commander.paging.routes.documents import routes_of
-from incident_commander.paging.routes.preview import escalation_for, escalations
-from incident_commander.paging.routes.reloading import RETURNED, Reloader
-from incident_commander.paging.routes.routing_file import RoutingError
-from incident_commander.ui.on_call.route_rows import route_row
-from incident_commander.views.on_call import overview
-from incident_commander.views.on_call.forms import FORMS
-from incident_commander.views.on_call.forms.fields import Draft
-from tests.access.team import team_in
-from tests.paging.schedules.teams import routes_file
+from incident_commander.core.base import utc_now
+from incident_commander.oncall.duty.changes import Unconfirmed
+from incident_commander.oncall.duty.roster import OnCall
+from incident_commander.oncall.matching import RouteCriteria
+from incident_commander.oncall.routes import review as routes_review
+from incident_commander.oncall.routes.documents import routes_of
+from incident_commander.oncall.routes.preview import escalation_for, escalations
+from incident_commander.oncall.routes.reloading import RETURNED, Reloader
+from incident_commander.oncall.routes.routing_file import RoutingError
+from incident_commander.server.cli.checks.notifications import notifications as doctor
+from incident_commander.web.setup.saved import load_saved_with_routes
+from incident_commander.web.ui.on_call.route_rows import route_row
+from incident_commander.web.views.on_call import overview
+from incident_commander.web.views.on_call.forms import FORMS
+from incident_commander.web.views.on_call.forms.fields import Draft
+from tests.core.access.team import team_in
+from tests.oncall.schedules.teams import routes_file
 
 from .conftest import APPRISE
 from .rotations import PATH, PEOPLE, page_with, routes, with_two_rotations

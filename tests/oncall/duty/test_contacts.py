@@ -2,9 +2,9 @@
 
 import pytest
 
-from incident_commander.domain.base import utc_now
-from incident_commander.views.on_call.forms import FORMS
-from incident_commander.views.on_call.forms.fields import Draft
+from incident_commander.core.base import utc_now
+from incident_commander.web.views.on_call.forms import FORMS
+from incident_commander.web.views.on_call.forms.fields import Draft
 
 SMS, CALL, EMAIL, URL = "sms:+14155550123", "call:+14155550123", "ana@example.com", "saved:ntfy:0123"
 USUAL = {

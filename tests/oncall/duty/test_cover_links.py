@@ -9,9 +9,9 @@ import httpx
 import pytest
 from fastapi import FastAPI
 
-from incident_commander.api.on_call.cover_links import cover_links_router
-from incident_commander.paging.trial_mode.switch import TrialModeSwitch
-from tests.paging.team import team
+from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
+from incident_commander.web.api.on_call.cover_links import cover_links_router
+from tests.oncall.team import team
 
 from .away import AwayTeam, own, rotation, routes
 from .conftest import APPRISE

@@ -2,12 +2,12 @@
 
 import pytest
 
-from incident_commander.ingest.sources.alertmanager import parse_alertmanager
-from incident_commander.paging.decisions.explaining import explain
-from incident_commander.paging.decisions.outlook import outlook_of_new
-from incident_commander.paging.on_call.changes import Unconfirmed
-from incident_commander.paging.routes.routing import RouteCriteria
-from tests.paging.team import team
+from incident_commander.alerts.sources.alertmanager import parse_alertmanager
+from incident_commander.oncall.decisions.explaining import explain
+from incident_commander.oncall.decisions.outlook import outlook_of_new
+from incident_commander.oncall.duty.changes import Unconfirmed
+from incident_commander.oncall.routes.routing import RouteCriteria
+from tests.oncall.team import team
 
 from .away import AwayTeam, day, own, rotation
 from .conftest import APPRISE

@@ -6,17 +6,17 @@ from datetime import UTC, datetime
 
 import pytest
 
-from incident_commander.access.overview import Person
-from incident_commander.connections import routing_of
-from incident_commander.domain.base import utc_now
-from incident_commander.onboarding.saved import NOTHING_SAVED, load_saved_with_routes
-from incident_commander.paging.routes.documents import document_of, toml_of
-from incident_commander.paging.routes.routing_file import RoutingFile
-from incident_commander.paging.routes.stored import UNREADABLE
-from incident_commander.paging.service import Notifications
-from incident_commander.views.on_call.forms import FORMS
-from incident_commander.views.on_call.forms.fields import Draft
-from tests.access.team import team_in
+from incident_commander.core.access.overview import Person
+from incident_commander.core.base import utc_now
+from incident_commander.oncall.routes.documents import document_of, toml_of
+from incident_commander.oncall.routes.routing_file import RoutingFile
+from incident_commander.oncall.routes.stored import UNREADABLE
+from incident_commander.oncall.service import Notifications
+from incident_commander.server.connections import routing_of
+from incident_commander.web.setup.saved import NOTHING_SAVED, load_saved_with_routes
+from incident_commander.web.views.on_call.forms import FORMS
+from incident_commander.web.views.on_call.forms.fields import Draft
+from tests.core.access.team import team_in
 
 from .conftest import APPRISE
 

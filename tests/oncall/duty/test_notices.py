@@ -5,13 +5,13 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.override import Override
-from incident_commander.paging.on_call.notices import send_notices
-from incident_commander.store import Outbox
-from tests.access.team import Team, team_in
-from tests.paging.schedules.on_call_sites import site
-from tests.paging.schedules.teams import event, ics, routes_file, utc
+from incident_commander.core.base import utc_now
+from incident_commander.core.oncall.override import Override
+from incident_commander.core.store import Outbox
+from incident_commander.oncall.duty.notices import send_notices
+from tests.core.access.team import Team, team_in
+from tests.oncall.schedules.on_call_sites import site
+from tests.oncall.schedules.teams import event, ics, routes_file, utc
 
 from .conftest import APPRISE, PAIR, ROTATION
 

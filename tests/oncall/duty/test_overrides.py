@@ -7,14 +7,14 @@ from pathlib import Path
 import httpx
 import pytest
 
-from incident_commander.agents.event_text import event_text
-from incident_commander.cli.checks.notifications import notifications
-from incident_commander.domain.base import utc_now
-from incident_commander.paging.on_call import stored_overrides
-from incident_commander.paging.on_call.overrides import load_overrides
-from tests.access.team import Team, team_in
-from tests.api.served import assert_refused
-from tests.paging.schedules.teams import on_call_of, routes_file
+from incident_commander.core.base import utc_now
+from incident_commander.incidents.event_text import event_text
+from incident_commander.oncall.duty import stored_overrides
+from incident_commander.oncall.duty.overrides import load_overrides
+from incident_commander.server.cli.checks.notifications import notifications
+from tests.core.access.team import Team, team_in
+from tests.oncall.schedules.teams import on_call_of, routes_file
+from tests.web.api.served import assert_refused
 
 from .conftest import APPRISE, PAIR, ROTATION
 

@@ -6,17 +6,17 @@ from pathlib import Path
 import icalendar
 import pytest
 
-from incident_commander.domain.base import utc_now
-from incident_commander.paging.on_call.roster import OnCall
-from incident_commander.paging.on_call.subscriptions import SubscriptionKeys, revocation_reminder
-from incident_commander.paging.schedules.ical_events import shifts_in
-from incident_commander.paging.schedules.ical_text import split_calendar
-from incident_commander.paging.schedules.matching import matched
-from incident_commander.views.on_call.export import calendar_of
-from tests.access.team import Team, team_in
-from tests.api.served import assert_refused
-from tests.paging.schedules.on_call_sites import calendar, site
-from tests.paging.schedules.teams import on_call_of, utc
+from incident_commander.core.base import utc_now
+from incident_commander.oncall.duty.roster import OnCall
+from incident_commander.oncall.duty.subscriptions import SubscriptionKeys, revocation_reminder
+from incident_commander.oncall.schedules.ical_events import shifts_in
+from incident_commander.oncall.schedules.ical_text import split_calendar
+from incident_commander.oncall.schedules.matching import matched
+from incident_commander.web.views.on_call.export import calendar_of
+from tests.core.access.team import Team, team_in
+from tests.oncall.schedules.on_call_sites import calendar, site
+from tests.oncall.schedules.teams import on_call_of, utc
+from tests.web.api.served import assert_refused
 
 from .conftest import APPRISE, PAIR, ROTATION
 from .test_overrides import add

@@ -4,16 +4,16 @@ import asyncio
 
 import pytest
 
-from incident_commander.domain.base import utc_now
-from incident_commander.paging.decisions.rerouting import rerouting_warnings
-from incident_commander.paging.routes.documents import routes_of
-from incident_commander.paging.routes.preview import escalations, risks
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.paging.routes.routing_file import Route
-from incident_commander.ui.on_call.route_rows import route_row
-from incident_commander.views.on_call.listing import Listing
+from incident_commander.core.base import utc_now
+from incident_commander.oncall.decisions.rerouting import rerouting_warnings
+from incident_commander.oncall.routes.documents import routes_of
+from incident_commander.oncall.routes.preview import escalations, risks
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.routes.routing_file import Route
+from incident_commander.web.ui.on_call.route_rows import route_row
+from incident_commander.web.views.on_call.listing import Listing
 from tests.e2e.test_pages import alert_body
-from tests.paging.team import team
+from tests.oncall.team import team
 
 from .conftest import APPRISE
 from .rotations import PATH, page_with, routes

@@ -7,10 +7,10 @@ from random import Random
 
 import pytest
 
-from incident_commander.domain.base import utc_now
-from incident_commander.paging.on_call.changes import Unconfirmed
-from incident_commander.paging.on_call.overrides import BadOverride
-from incident_commander.paging.routes.routing_file import RoutingError
+from incident_commander.core.base import utc_now
+from incident_commander.oncall.duty.changes import Unconfirmed
+from incident_commander.oncall.duty.overrides import BadOverride
+from incident_commander.oncall.routes.routing_file import RoutingError
 
 from .conftest import APPRISE
 from .rotations import page_with, routes, with_two_rotations

@@ -4,8 +4,8 @@ from collections import defaultdict
 
 import httpx
 
-from incident_commander.onboarding.importing.client import Client
-from incident_commander.onboarding.importing.sources.grafana_oncall import SOURCE
+from incident_commander.oncall.importing.client import Client
+from incident_commander.oncall.importing.sources.grafana_oncall import SOURCE
 
 KEY = "0123456789abcdef"
 

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, urlsplit
 
-from incident_commander.onboarding.importing.client import connected
+from incident_commander.oncall.importing.client import connected
 
 KEY = "read-only-key-5d0c1b9e7a43"
 NOW = datetime(2027, 2, 1, 12, tzinfo=UTC)

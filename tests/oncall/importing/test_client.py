@@ -5,10 +5,10 @@ import traceback
 
 import pytest
 
-from incident_commander.onboarding.importing import client
-from incident_commander.onboarding.importing.client import ImportFailed
-from incident_commander.onboarding.importing.sources.opsgenie import SOURCE as OPSGENIE
-from incident_commander.onboarding.importing.sources.pagerduty import SOURCE as PAGERDUTY
+from incident_commander.oncall.importing import client
+from incident_commander.oncall.importing.client import ImportFailed
+from incident_commander.oncall.importing.sources.opsgenie import SOURCE as OPSGENIE
+from incident_commander.oncall.importing.sources.pagerduty import SOURCE as PAGERDUTY
 
 from .mock_api import KEY, MockApi, Reply, imported, serving
 from .mock_opsgenie import opsgenie, user

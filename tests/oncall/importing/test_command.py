@@ -3,10 +3,10 @@
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.cli.notify import app
-from incident_commander.domain.settings import read_settings
-from incident_commander.operating.keys import database_of
-from tests.store.databases import migrate_from_template
+from incident_commander.core.settings import read_settings
+from incident_commander.server.cli.operations.notify import app
+from incident_commander.server.operating.keys import database_of
+from tests.core.store.databases import migrate_from_template
 
 from .mock_api import KEY, Reply, serving
 from .mock_pagerduty import pagerduty
@@ -61,7 +61,7 @@ def test_a_change_in_who_is_on_call_now_needs_a_confirmation(api):
 
 
 def test_a_wait_for_the_rate_limit_is_shown_without_a_terminal(api, monkeypatch):
-    monkeypatch.setattr("incident_commander.onboarding.importing.client.MAX_RATE_LIMIT_WAIT_SECONDS", 1)
+    monkeypatch.setattr("incident_commander.oncall.importing.client.MAX_RATE_LIMIT_WAIT_SECONDS", 1)
     api.paths["/services"] = Reply({}, 429, {"Retry-After": "1"})
     assert run(api)[1].count("Waiting for the rate limit of PagerDuty\n") == 1
 

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.paging.on_call.roster import OnCall
-from incident_commander.paging.routes.documents import document_of, routes_of
-from incident_commander.paging.routes.routing_file import RoutingError
-from incident_commander.views.on_call.forms import FORMS
-from incident_commander.views.on_call.forms.fields import Draft
+from incident_commander.oncall.duty.roster import OnCall
+from incident_commander.oncall.routes.documents import document_of, routes_of
+from incident_commander.oncall.routes.routing_file import RoutingError
+from incident_commander.web.views.on_call.forms import FORMS
+from incident_commander.web.views.on_call.forms.fields import Draft
 
 NOW = datetime(2027, 3, 10, 12, tzinfo=UTC)
 TURN = timedelta(hours=8)

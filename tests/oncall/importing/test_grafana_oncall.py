@@ -4,9 +4,9 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.domain.matchers import expression
-from incident_commander.onboarding.importing.client import ImportFailed
-from incident_commander.onboarding.importing.conversion.schedules import convert_schedule
+from incident_commander.core.oncall.matchers import expression
+from incident_commander.oncall.importing.client import ImportFailed
+from incident_commander.oncall.importing.conversion.schedules import convert_schedule
 
 from .grafana_oncall_api import GrafanaOnCall
 from .test_schedule_conversion import PEOPLE, on_call_of

@@ -5,8 +5,8 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.onboarding.importing.conversion.plan import plan_import
-from incident_commander.onboarding.importing.model import Contact, Finding, Rule, Team
+from incident_commander.oncall.importing.conversion.plan import plan_import
+from incident_commander.oncall.importing.model import Contact, Finding, Rule, Team
 
 from .test_plan import NOW, PEOPLE, SHOP, organisation, problems
 

@@ -2,7 +2,7 @@
 
 from datetime import timedelta
 
-from incident_commander.onboarding.importing.sources.opsgenie import SOURCE
+from incident_commander.oncall.importing.sources.opsgenie import SOURCE
 
 from .mock_api import NOW, Reply, imported, problems
 from .mock_opsgenie import SCHEDULE, TEAM, opsgenie, step, user

@@ -9,17 +9,17 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.alert import Alert
-from incident_commander.onboarding.importing.client import connected
-from incident_commander.onboarding.importing.comparison import compare_schedule
-from incident_commander.onboarding.importing.conversion.plan import plan_import
-from incident_commander.onboarding.importing.sources import grafana_oncall, opsgenie, pagerduty
-from incident_commander.paging.matching import RouteCriteria
-from incident_commander.paging.on_call.roster import OnCall
-from incident_commander.paging.routes.choosing import routes_for
-from incident_commander.paging.routes.documents import routes_of
+from incident_commander.core.alert import Alert
+from incident_commander.oncall.duty.roster import OnCall
+from incident_commander.oncall.importing.client import connected
+from incident_commander.oncall.importing.comparison import compare_schedule
+from incident_commander.oncall.importing.conversion.plan import plan_import
+from incident_commander.oncall.importing.sources import grafana_oncall, opsgenie, pagerduty
+from incident_commander.oncall.matching import RouteCriteria
+from incident_commander.oncall.routes.choosing import routes_for
+from incident_commander.oncall.routes.documents import routes_of
+from tests.core.access.team import team_in
 
-from ...access.team import team_in
 from . import organisations
 from .organisations import DESIGN_TIME
 

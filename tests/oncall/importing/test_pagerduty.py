@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.onboarding.importing.conversion.plan import plan_import
-from incident_commander.onboarding.importing.sources.pagerduty import SOURCE
-from incident_commander.paging.on_call.roster import OnCall
-from incident_commander.paging.routes.documents import routes_of
+from incident_commander.oncall.duty.roster import OnCall
+from incident_commander.oncall.importing.conversion.plan import plan_import
+from incident_commander.oncall.importing.sources.pagerduty import SOURCE
+from incident_commander.oncall.routes.documents import routes_of
 
 from .mock_api import NOW, Reply, imported, problems
 from .mock_pagerduty import ROUTING_KEY, layer, paged, pagerduty, person, user

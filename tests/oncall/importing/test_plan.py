@@ -7,9 +7,9 @@ from unittest.mock import ANY
 
 import pytest
 
-from incident_commander.access.rights import Rights
-from incident_commander.onboarding.importing.conversion.plan import plan_import
-from incident_commander.onboarding.importing.model import (
+from incident_commander.core.access.rights import Rights
+from incident_commander.oncall.importing.conversion.plan import plan_import
+from incident_commander.oncall.importing.model import (
     Condition,
     Contact,
     Escalation,
@@ -23,9 +23,9 @@ from incident_commander.onboarding.importing.model import (
     Team,
     Window,
 )
-from incident_commander.paging.routes.directory import Account, Directory
-from incident_commander.paging.routes.documents import routes_of, with_urls
-from incident_commander.paging.routes.routing_file import RoutingError
+from incident_commander.oncall.routes.directory import Account, Directory
+from incident_commander.oncall.routes.documents import routes_of, with_urls
+from incident_commander.oncall.routes.routing_file import RoutingError
 
 NOW = datetime(2027, 1, 4, 12, tzinfo=UTC)
 MINUTE = timedelta(minutes=1)

@@ -7,8 +7,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.onboarding.importing.conversion.plan import plan_import
-from incident_commander.onboarding.importing.model import (
+from incident_commander.oncall.importing.conversion.plan import plan_import
+from incident_commander.oncall.importing.model import (
     Condition,
     Escalation,
     Organisation,
@@ -18,9 +18,9 @@ from incident_commander.onboarding.importing.model import (
     Target,
     Window,
 )
-from incident_commander.paging.matching import RouteCriteria
-from incident_commander.paging.routes.choosing import routes_for
-from incident_commander.paging.routes.documents import routes_of
+from incident_commander.oncall.matching import RouteCriteria
+from incident_commander.oncall.routes.choosing import routes_for
+from incident_commander.oncall.routes.documents import routes_of
 
 MONDAY = datetime(2027, 1, 4, 12, tzinfo=UTC)
 ON_MONDAYS = (Window(start_minute=0, end_minute=1440, time_zone="UTC"),)

@@ -2,10 +2,10 @@
 
 import pytest
 
-from incident_commander.onboarding.importing.conversion.memory import Memory, digest
-from incident_commander.onboarding.importing.conversion.plan import plan_import
-from incident_commander.onboarding.importing.model import Contact, Person
-from incident_commander.paging.routes.routing_file import RoutingError
+from incident_commander.oncall.importing.conversion.memory import Memory, digest
+from incident_commander.oncall.importing.conversion.plan import plan_import
+from incident_commander.oncall.importing.model import Contact, Person
+from incident_commander.oncall.routes.routing_file import RoutingError
 
 from .test_plan import NOW, PEOPLE, organisation
 

@@ -9,12 +9,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.onboarding.importing import model
-from incident_commander.onboarding.importing.comparison import compare_schedule
-from incident_commander.onboarding.importing.conversion.schedules import convert_schedule, is_imported
-from incident_commander.onboarding.importing.conversion.schedules_readings import best_readings, shifts_of
-from incident_commander.paging.on_call.roster import OnCall
-from incident_commander.paging.routes.documents import document_of, routes_of, toml_of
+from incident_commander.oncall.duty.roster import OnCall
+from incident_commander.oncall.importing import model
+from incident_commander.oncall.importing.comparison import compare_schedule
+from incident_commander.oncall.importing.conversion.schedules import convert_schedule, is_imported
+from incident_commander.oncall.importing.conversion.schedules_readings import best_readings, shifts_of
+from incident_commander.oncall.routes.documents import document_of, routes_of, toml_of
 
 NOW = datetime(2027, 3, 8, tzinfo=UTC)
 HOUR, DAY, WEEK = timedelta(hours=1), timedelta(days=1), timedelta(weeks=1)

@@ -2,17 +2,17 @@
 
 import pytest
 
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.matchers import LabelMatcher
-from incident_commander.onboarding.importing.conversion.plan import plan_import
-from incident_commander.onboarding.importing.sources.opsgenie import SOURCE as OPSGENIE
-from incident_commander.onboarding.importing.sources.pagerduty import SOURCE as PAGERDUTY
-from incident_commander.paging.decisions.conditions import Conditions
-from incident_commander.paging.matching import RouteCriteria, label_matchers, mistakes
-from incident_commander.paging.routes.choosing import routes_for
-from incident_commander.paging.routes.documents import routes_of
+from incident_commander.core.alert import Alert
+from incident_commander.core.oncall.matchers import LabelMatcher
+from incident_commander.oncall.decisions.conditions import Conditions
+from incident_commander.oncall.importing.conversion.plan import plan_import
+from incident_commander.oncall.importing.sources.opsgenie import SOURCE as OPSGENIE
+from incident_commander.oncall.importing.sources.pagerduty import SOURCE as PAGERDUTY
+from incident_commander.oncall.matching import RouteCriteria, label_matchers, mistakes
+from incident_commander.oncall.routes.choosing import routes_for
+from incident_commander.oncall.routes.documents import routes_of
+from tests.core.access.team import team_in
 
-from ...access.team import team_in
 from .mock_api import NOW, imported
 from .mock_opsgenie import ESCALATION, opsgenie, user
 from .mock_pagerduty import ROUTING_KEY, paged, pagerduty

@@ -6,18 +6,18 @@ from unittest.mock import AsyncMock, patch
 
 import pytest
 
-from incident_commander.domain.base import utc_now
-from incident_commander.ingest.opsgenie.definitions import missed_alert
-from incident_commander.ingest.opsgenie.imported_heartbeats import heartbeats_by_name, resume_heartbeat
-from incident_commander.onboarding.importing import model
-from incident_commander.onboarding.importing.service import Importer, Proposal, read_organisation
-from incident_commander.onboarding.importing.sources.catalogue import SOURCES
-from incident_commander.onboarding.routes_editor import Outdated, Unconfirmed
-from incident_commander.paging.on_call.notices import send_notices
-from incident_commander.paging.on_call.stored_overrides import stored_overrides
-from incident_commander.paging.routes.routing import RouteCriteria
-from incident_commander.views.on_call.imports import last_import_view, report_view
-from tests.paging.on_call.rotations import page_with, routes
+from incident_commander.alerts.opsgenie.definitions import missed_alert
+from incident_commander.alerts.opsgenie.imported_heartbeats import heartbeats_by_name, resume_heartbeat
+from incident_commander.core.base import utc_now
+from incident_commander.oncall.duty.notices import send_notices
+from incident_commander.oncall.duty.stored_overrides import stored_overrides
+from incident_commander.oncall.importing import model
+from incident_commander.oncall.importing.service import Importer, Proposal, read_organisation
+from incident_commander.oncall.importing.sources.catalogue import SOURCES
+from incident_commander.oncall.routes.editor import Outdated, Unconfirmed
+from incident_commander.oncall.routes.routing import RouteCriteria
+from incident_commander.web.views.on_call.imports import last_import_view, report_view
+from tests.oncall.duty.rotations import page_with, routes
 
 from .grafana_oncall_api import GrafanaOnCall
 from .mock_api import KEY, MockApi, serving
@@ -162,7 +162,7 @@ async def test_a_failure_in_the_transaction_changes_nothing(move):
     move.set_overrides(3)
     before = await move.state()
     with (
-        patch("incident_commander.onboarding.routes_editor.append", side_effect=TimeoutError),
+        patch("incident_commander.oncall.routes.editor.append", side_effect=TimeoutError),
         pytest.raises(TimeoutError),
     ):
         await move.save()
@@ -185,7 +185,7 @@ async def test_a_concurrent_edit_of_the_routes_or_of_an_imported_override_is_det
 
 async def test_overrides_past_the_limit_are_reported(move):
     move.set_overrides(9, 3, 6)
-    with patch("incident_commander.paging.on_call.stored_overrides.MAX_OVERRIDES", 2):
+    with patch("incident_commander.oncall.duty.stored_overrides.MAX_OVERRIDES", 2):
         report = await move.save()
     assert (report.counts["Overrides"], "left out 1 override" in report.text()) == (2, True)
 

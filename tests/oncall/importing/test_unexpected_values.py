@@ -2,10 +2,10 @@
 
 import pytest
 
-from incident_commander.onboarding.importing.conversion.plan import plan_import
-from incident_commander.onboarding.importing.sources.opsgenie import SOURCE as OPSGENIE
-from incident_commander.onboarding.importing.sources.pagerduty import SOURCE as PAGERDUTY
-from incident_commander.paging.routes.documents import routes_of
+from incident_commander.oncall.importing.conversion.plan import plan_import
+from incident_commander.oncall.importing.sources.opsgenie import SOURCE as OPSGENIE
+from incident_commander.oncall.importing.sources.pagerduty import SOURCE as PAGERDUTY
+from incident_commander.oncall.routes.documents import routes_of
 
 from .grafana_oncall_api import GrafanaOnCall
 from .mock_api import NOW, imported, problems

@@ -5,9 +5,9 @@ from datetime import timedelta
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
-from incident_commander.paging.on_call.absences.requests import AbsenceAsked, Actor
+from incident_commander.oncall.duty.absences.requests import AbsenceAsked, Actor
 
-from ..on_call.away import own
+from ..duty.away import own
 from .alerts import Alerts
 from .model import Absence
 from .organisation import COVERS, severities

@@ -6,13 +6,13 @@ import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
-from incident_commander.domain.event import PAGER
-from incident_commander.paging.decisions.entitlement import Entitlement, OtherTeam
-from incident_commander.paging.decisions.teams import Responder, share_of
-from incident_commander.response.assignment import assign
-from incident_commander.response.people import edits
-from incident_commander.response.people.assignees import UnknownPerson
-from incident_commander.response.people.requests import EditAsked, SnoozeAsked
+from incident_commander.core.event import PAGER
+from incident_commander.incidents.people import edits
+from incident_commander.incidents.people.assignees import UnknownPerson
+from incident_commander.incidents.people.assignment import assign
+from incident_commander.incidents.people.requests import EditAsked, SnoozeAsked
+from incident_commander.oncall.decisions.entitlement import Entitlement, OtherTeam
+from incident_commander.oncall.decisions.teams import Responder, share_of
 
 from .alerts import Alerts
 from .organisation import CLOSING_SILENCES, DECLARED, LONGEST_WAIT, keys, severities

@@ -5,7 +5,7 @@ from datetime import timedelta
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, precondition, rule
 
-from incident_commander.domain.alert import DECLARED_SOURCE
+from incident_commander.core.alert import DECLARED_SOURCE
 
 from .model import Model
 from .organisation import DECLARED, LABELS, RANK, SERVICES, SILENCES, UNRELIABLE, keys, severities

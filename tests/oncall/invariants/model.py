@@ -14,7 +14,7 @@ from unittest.mock import patch
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine
 
-from incident_commander.ingest import placement
+from incident_commander.alerts.grouping import placement
 
 from ..team import team
 from .organisation import COVERS, DECLARED, LABELS, RANK, ROUTES, SERVICES, SILENCES, chains

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 from hypothesis import strategies as st
 
-from ..on_call.away import rotation
+from ..duty.away import rotation
 
 ROUTES = f"""
 people.ana.notify = "sms:+14155550101"

@@ -7,9 +7,9 @@ import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
-from incident_commander.api.problems import Refused
+from incident_commander.web.api.problems import Refused
+from tests.mock_twilio import reply, signed
 
-from ...mock_twilio import reply, signed
 from .organisation import LONGEST_WAIT, RANK, SERVICES
 from .trial_mode import TrialMode
 

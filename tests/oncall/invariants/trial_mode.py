@@ -5,7 +5,7 @@ from datetime import timedelta
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
-from incident_commander.paging.trial_mode.switch import TrialModeSwitch
+from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
 
 from .acknowledgements import Acknowledgements
 from .organisation import DECLARED, keys, severities

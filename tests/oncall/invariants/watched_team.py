@@ -7,14 +7,14 @@ from datetime import datetime
 import httpx
 from fastapi import FastAPI
 
-from incident_commander.api.twilio import twilio_router
-from incident_commander.domain.notification import NAMED_PREFIX
-from incident_commander.domain.responders import ESCALATION_PREFIX
-from incident_commander.paging.personal.providers import TwilioSender
-from incident_commander.paging.personal.templates import Template
+from incident_commander.core.oncall.notification import NAMED_PREFIX
+from incident_commander.core.oncall.responders import ESCALATION_PREFIX
+from incident_commander.oncall.personal.providers import TwilioSender
+from incident_commander.oncall.personal.templates import Template
+from incident_commander.web.api.twilio import twilio_router
+from tests.mock_twilio import NUMBER, SID, TOKEN, Sent, words_of
 
-from ...mock_twilio import NUMBER, SID, TOKEN, Sent, words_of
-from ..on_call.away import AwayTeam
+from ..duty.away import AwayTeam
 from ..team import Attempt
 
 SENDERS = {method: Template(method, url) for method, url in TwilioSender(SID, TOKEN, NUMBER).urls().items()}

@@ -6,12 +6,12 @@ from unittest.mock import patch
 import httpx
 import pytest
 
-from incident_commander.api import ApiServices, build_api
-from incident_commander.paging.channels import Channel
+from incident_commander.oncall.channels import Channel
+from incident_commander.web.api import ApiServices, build_api
+from tests.mock_twilio import mock_twilio, reply, twilio_url, words_of
+from tests.web.api.acting import authenticator
+from tests.web.api.operations import MockedOperations
 
-from ...api.acting import authenticator
-from ...api.operations import MockedOperations
-from ...mock_twilio import mock_twilio, reply, twilio_url, words_of
 from ..team import Team, team
 
 ANA, BEN = "+14155550101", "+14155550102"

@@ -6,14 +6,14 @@ from datetime import timedelta
 import httpx
 import pytest
 
-from incident_commander.agents.event_text import event_text
-from incident_commander.paging.replies.sent_pages import PREFIX
-from incident_commander.paging.routes.routing_file import load_routing
-from incident_commander.paging.service import Notifications
-from incident_commander.response.responders import ResponderAsked, add_responder
+from incident_commander.incidents.event_text import event_text
+from incident_commander.incidents.people.responders import ResponderAsked, add_responder
+from incident_commander.oncall.replies.sent_pages import PREFIX
+from incident_commander.oncall.routes.routing_file import load_routing
+from incident_commander.oncall.service import Notifications
+from tests.mock_twilio import SID, TOKEN, reply, twilio_url
 
-from ...mock_twilio import SID, TOKEN, reply, twilio_url
-from ..test_approvers import request_approval
+from ..decisions.test_approvers import request_approval
 from .conftest import ANA, BEN, PEOPLE, ROUTES
 
 ACKNOWLEDGED = "You have acknowledged the incident, and its escalation has stopped."

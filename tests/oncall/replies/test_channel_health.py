@@ -2,7 +2,8 @@
 
 import pytest
 
-from ...mock_twilio import NUMBER, reply, twilio_url
+from tests.mock_twilio import NUMBER, reply, twilio_url
+
 from .conftest import ANA, BEN, PEOPLE
 from .test_answers import ACKNOWLEDGED, names
 

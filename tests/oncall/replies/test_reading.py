@@ -5,15 +5,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 from twilio.request_validator import RequestValidator
 
-from incident_commander.domain.settings import Settings
-from incident_commander.paging.channels.twilio import TwilioAccount, ask_for_key, text_back
-from incident_commander.paging.replies.health import replies_row
-from incident_commander.paging.replies.reading import read_reply
-from incident_commander.paging.replies.urls import incoming_texts_url
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.paging.routes.routing_file import load_routing
-
-from ...mock_twilio import SID, twilio_url, words_of
+from incident_commander.core.settings import Settings
+from incident_commander.oncall.channels.twilio import TwilioAccount, ask_for_key, text_back
+from incident_commander.oncall.replies.health import replies_row
+from incident_commander.oncall.replies.parsing import read_reply
+from incident_commander.oncall.replies.urls import incoming_texts_url
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.routes.routing_file import load_routing
+from tests.mock_twilio import SID, twilio_url, words_of
 
 PAGE = (
     "CRITICAL, not acknowledged: Order 555555 is stuck\nhttps://ic.example/api/ack/inc-123456abcdef/e\n"

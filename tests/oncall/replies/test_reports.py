@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from incident_commander.agents.event_text import event_text
+from incident_commander.incidents.event_text import event_text
+from tests.mock_twilio import twilio_url
 
-from ...mock_twilio import twilio_url
 from .conftest import ANA, BEN, PEOPLE
 from .test_answers import names
 

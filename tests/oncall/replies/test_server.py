@@ -4,10 +4,11 @@ import os
 
 import pytest
 
-from ... import http_client
-from ...forked import ForkedGroup
-from ...mock_twilio import PUBLIC_URL, deliver, mock_twilio, reply
-from ...running import REPOSITORY, free_port
+from tests import http_client
+from tests.forked import ForkedGroup
+from tests.mock_twilio import PUBLIC_URL, deliver, mock_twilio, reply
+from tests.running import REPOSITORY, free_port
+
 from .conftest import ANA, BEN, PEOPLE, ROUTES
 
 pytestmark = pytest.mark.usefixtures("processes")

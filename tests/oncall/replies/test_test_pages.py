@@ -5,21 +5,21 @@ import asyncio
 import httpx
 import pytest
 
-from incident_commander.access.rights import Rights
-from incident_commander.cli.checks.notifications import notifications as doctor
-from incident_commander.domain.settings import Settings
-from incident_commander.paging import confirmed_sending
-from incident_commander.paging.channels import BadChannel
-from incident_commander.paging.personal.connecting import connect, send_provider_test
-from incident_commander.paging.personal.providers import TwilioSender
-from incident_commander.paging.personal.service import PersonalChannels
-from incident_commander.ui.on_call.reading import read_page
-from incident_commander.views.on_call.overview import overview
+from incident_commander.core.access.rights import Rights
+from incident_commander.core.settings import Settings
+from incident_commander.oncall import confirmed_sending
+from incident_commander.oncall.channels import BadChannel
+from incident_commander.oncall.personal.connecting import connect, send_provider_test
+from incident_commander.oncall.personal.providers import TwilioSender
+from incident_commander.oncall.personal.service import PersonalChannels
+from incident_commander.server.cli.checks.notifications import notifications as doctor
+from incident_commander.web.ui.on_call.loading import read_page
+from incident_commander.web.views.on_call.overview import overview
+from tests.core.access.team import team_in
+from tests.mock_twilio import NUMBER, SID, TOKEN, mock_twilio, twilio_url
+from tests.server.cli.test_mistakes import run
+from tests.web.api.acting import ACTING
 
-from ...access.team import team_in
-from ...api.acting import ACTING
-from ...cli.test_mistakes import run
-from ...mock_twilio import NUMBER, SID, TOKEN, mock_twilio, twilio_url
 from .conftest import ANA
 
 ACCOUNT = TwilioSender(SID, TOKEN, NUMBER)

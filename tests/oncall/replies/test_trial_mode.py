@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.domain.alert import DECLARED_SOURCE
+from incident_commander.core.alert import DECLARED_SOURCE
 
 from ..test_trial_mode import DAY, start
 from .conftest import ANA

@@ -2,7 +2,8 @@
 
 import pytest
 
-from ...mock_twilio import twilio_url
+from tests.mock_twilio import twilio_url
+
 from .conftest import ANA, BEN
 from .test_answers import names
 from .test_reports import report

@@ -4,16 +4,16 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.domain.settings import Settings
-from incident_commander.paging import confirmed_sending
-from incident_commander.paging.personal.connecting import connect
-from incident_commander.paging.personal.providers import TwilioSender
-from incident_commander.paging.personal.service import PersonalChannels
-from incident_commander.paging.tested_addresses import read_tested
-from incident_commander.paging.trial_mode.switch import TrialModeSwitch
-from incident_commander.views.on_call.addresses import address_rows
+from incident_commander.core.settings import Settings
+from incident_commander.oncall import confirmed_sending
+from incident_commander.oncall.personal.connecting import connect
+from incident_commander.oncall.personal.providers import TwilioSender
+from incident_commander.oncall.personal.service import PersonalChannels
+from incident_commander.oncall.tested_addresses import read_tested
+from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
+from incident_commander.web.views.on_call.addresses import address_rows
+from tests.mock_twilio import NUMBER, SID, TOKEN
 
-from ...mock_twilio import NUMBER, SID, TOKEN
 from .conftest import ANA
 
 PEOPLE = f'people.ana.notify = ["sms:{ANA}", "call:{ANA}"]\npeople.ben.notify = "json://ben.example"\n'

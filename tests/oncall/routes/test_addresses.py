@@ -8,24 +8,24 @@ from unittest.mock import patch
 
 import pytest
 
-from incident_commander.access.accounts import Accounts
-from incident_commander.domain.settings import Settings
-from incident_commander.paging.channels import BadChannel, Channel, Message
-from incident_commander.paging.channels.addresses import BadAddress, normalised_entry
-from incident_commander.paging.personal.connecting import connect, send_provider_test, template_names
-from incident_commander.paging.personal.providers import MailServer, TwilioSender
-from incident_commander.paging.personal.service import LastChannel, PersonalChannels
-from incident_commander.paging.personal.templates import Template
-from incident_commander.paging.routes.documents import routes_of
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.paging.routes.unconnected import unconnected_warning
-from incident_commander.paging.template_failures import template_failures
-from incident_commander.paging.tested_addresses import read_tested
-from incident_commander.views.on_call.addresses import address_rows, provider_rows
+from incident_commander.core.access.accounts import Accounts
+from incident_commander.core.settings import Settings
+from incident_commander.oncall.channels import BadChannel, Channel, Message
+from incident_commander.oncall.channels.addresses import BadAddress, normalised_entry
+from incident_commander.oncall.personal.connecting import connect, send_provider_test, template_names
+from incident_commander.oncall.personal.providers import MailServer, TwilioSender
+from incident_commander.oncall.personal.service import LastChannel, PersonalChannels
+from incident_commander.oncall.personal.templates import Template
+from incident_commander.oncall.routes.documents import routes_of
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.routes.unconnected import unconnected_warning
+from incident_commander.oncall.template_failures import template_failures
+from incident_commander.oncall.tested_addresses import read_tested
+from incident_commander.web.views.on_call.addresses import address_rows, provider_rows
+from tests.mock_twilio import NUMBER, SID, mock_twilio
 
-from ..mock_twilio import NUMBER, SID, mock_twilio
-from .mail_server import mail_server
-from .team import team
+from ..mail_server import mail_server
+from ..team import team
 
 ROUTES = """
 [people.dee]

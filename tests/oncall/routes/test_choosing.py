@@ -2,21 +2,21 @@
 
 import pytest
 
-from incident_commander.domain.matchers import expression
-from incident_commander.ingest import parse_alertmanager
-from incident_commander.ingest.opsgenie.alerts import read_alert
-from incident_commander.ingest.sources.generic import parse_generic
-from incident_commander.ingest.sources.pagerduty import parse_pagerduty
-from incident_commander.ingest.words.severity import has_assumed_severity
-from incident_commander.paging.decisions.histories import standing
-from incident_commander.paging.matching import RouteCriteria
-from incident_commander.paging.routes.renamed import renamed_services
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.paging.routes.routing_file import RoutingFile
-from incident_commander.paging.silenced import covers
-from incident_commander.paging.silences import SilencedAlerts
+from incident_commander.alerts import parse_alertmanager
+from incident_commander.alerts.opsgenie.alerts import read_alert
+from incident_commander.alerts.sources.generic import parse_generic
+from incident_commander.alerts.sources.pagerduty import parse_pagerduty
+from incident_commander.alerts.words.severity import has_assumed_severity
+from incident_commander.core.oncall.matchers import expression
+from incident_commander.oncall.decisions.histories import standing
+from incident_commander.oncall.matching import RouteCriteria
+from incident_commander.oncall.routes.renamed import renamed_services
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.routes.routing_file import RoutingFile
+from incident_commander.oncall.silenced import covers
+from incident_commander.oncall.silences import SilencedAlerts
 
-from .team import MONDAY_NOON, team
+from ..team import MONDAY_NOON, team
 
 PEOPLE = {name: {"notify": []} for name in ("first", "second", "third", "default")}
 

@@ -6,11 +6,11 @@ import sys
 
 import pytest
 
-from incident_commander.paging.routes.documents import routes_of
-from incident_commander.paging.routes.reloading import Reloader, changes_between
-from incident_commander.paging.routes.routing_file import load_routing
+from incident_commander.oncall.routes.documents import routes_of
+from incident_commander.oncall.routes.reloading import Reloader, changes_between
+from incident_commander.oncall.routes.routing_file import load_routing
 
-from .team import PEOPLE, team
+from ..team import PEOPLE, team
 
 TO_ANA, TO_BEN = (f'[[routes]]\nnotify = "{name}"\n' for name in ("ana", "ben"))
 

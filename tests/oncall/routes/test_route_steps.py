@@ -5,15 +5,15 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.domain.notification import QueuedPage
-from incident_commander.paging.decisions.escalation import walk
-from incident_commander.paging.on_call.roster import OnCall
-from incident_commander.paging.routes.documents import document_of, routes_of, toml_of
-from incident_commander.paging.routes.preview import escalations
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.paging.routes.routing_file import RoutingError
-from incident_commander.views.on_call.forms import FORMS
-from incident_commander.views.on_call.forms.fields import Draft
+from incident_commander.core.oncall.notification import QueuedPage
+from incident_commander.oncall.decisions.escalation import walk
+from incident_commander.oncall.duty.roster import OnCall
+from incident_commander.oncall.routes.documents import document_of, routes_of, toml_of
+from incident_commander.oncall.routes.preview import escalations
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.routes.routing_file import RoutingError
+from incident_commander.web.views.on_call.forms import FORMS
+from incident_commander.web.views.on_call.forms.fields import Draft
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 

@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.paging.on_call.roster import OnCall
-from incident_commander.paging.routes.routing import Recipients, RouteCriteria, Routing
-from incident_commander.paging.routes.routing_file import RoutingError, load_routing
+from incident_commander.oncall.duty.roster import OnCall
+from incident_commander.oncall.routes.routing import Recipients, RouteCriteria, Routing
+from incident_commander.oncall.routes.routing_file import RoutingError, load_routing
 
-from .schedules.on_call_sites import Site, calendar, site
+from ..schedules.on_call_sites import Site, calendar, site
 
 # Apprise loads all of its plugins at once, and one of them uses a module that Python 3.11 deprecates.
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from urllib.parse import parse_qs, urlsplit
 
-from ...http_server import QuietHandler, http_server
+from tests.http_server import QuietHandler, http_server
 
 
 @dataclass

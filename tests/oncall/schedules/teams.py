@@ -3,8 +3,8 @@
 from datetime import UTC, datetime
 from pathlib import Path
 
-from incident_commander.paging.on_call.roster import OnCall
-from incident_commander.paging.routes.routing_file import load_routing
+from incident_commander.oncall.duty.roster import OnCall
+from incident_commander.oncall.routes.routing_file import load_routing
 
 PEOPLE = """
 [people.ana]

@@ -6,11 +6,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.paging.schedules.ical_events import shifts_in
-from incident_commander.paging.schedules.ical_text import split_calendar
-from incident_commander.paging.schedules.matching import matched
-from incident_commander.paging.schedules.shifts import CalendarUnreadable
-from incident_commander.paging.schedules.turns import turns_of
+from incident_commander.oncall.schedules.ical_events import shifts_in
+from incident_commander.oncall.schedules.ical_text import split_calendar
+from incident_commander.oncall.schedules.matching import matched
+from incident_commander.oncall.schedules.shifts import CalendarUnreadable
+from incident_commander.oncall.schedules.turns import turns_of
 
 from .teams import ALWAYS, event, ics, utc
 

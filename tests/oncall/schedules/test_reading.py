@@ -7,14 +7,14 @@ from pathlib import Path
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.cli.checks.notifications import notifications
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.settings import Settings
-from incident_commander.paging.on_call import calendars
-from incident_commander.paging.on_call.roster import OnCall
-from incident_commander.paging.routes.routing_file import load_routing
+from incident_commander.core.base import utc_now
+from incident_commander.core.settings import Settings
+from incident_commander.oncall.duty import calendars
+from incident_commander.oncall.duty.roster import OnCall
+from incident_commander.oncall.routes.routing_file import load_routing
+from incident_commander.server.cli.checks.notifications import notifications
+from tests.telemetry.json_server import Reply, json_server
 
-from ...telemetry.json_server import Reply, json_server
 from .on_call_sites import Site, site
 from .teams import ALWAYS, WEEKLY, event, ics, on_call_of, routes_file
 

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.paging.on_call.roster import OnCall
-from incident_commander.paging.routes.routing_file import Person, RoutingError, load_routing
-from incident_commander.paging.schedules.model import Layer, Schedule
+from incident_commander.oncall.duty.roster import OnCall
+from incident_commander.oncall.routes.routing_file import Person, RoutingError, load_routing
+from incident_commander.oncall.schedules.model import Layer, Schedule
 
 from .teams import WEEKLY, on_call_of, routes_file, utc
 

@@ -6,13 +6,13 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner, Result
 
-from incident_commander.api.preview import READERS
-from incident_commander.api.wrong_paths import ENDPOINTS
-from incident_commander.cli import command_line
-from incident_commander.cli.checks.intake import intake_rows
-from incident_commander.domain.settings import read_settings
+from incident_commander.core.settings import read_settings
+from incident_commander.server.cli import command_line
+from incident_commander.server.cli.checks.intake import intake_rows
+from incident_commander.web.api.alerts.preview import READERS
+from incident_commander.web.api.alerts.wrong_paths import ENDPOINTS
+from tests.alerts.test_sender_files import PROBE, PROBES, example
 
-from ..ingest.test_sender_files import PROBE, PROBES, example
 from .test_mistakes import run
 
 KEY = "0123456789abcdef0123456789abcdef"

@@ -9,15 +9,14 @@ from pathlib import Path
 import pytest
 from pydantic import JsonValue
 
-from incident_commander.consensus.keys import FileKeys, Keyring
-from incident_commander.consensus.rule import rule
-from incident_commander.consensus.tally import tally
-from incident_commander.domain.ballot import VOTERS
-from incident_commander.store import migrate
-
-from ..consensus.ballot_box import INCIDENT, NOW, RIGHT, ballot, poll, sent, signed
-from ..forked import run_command
-from ..store.databases import Home, incident, opened, url_of
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.core.store import migrate
+from incident_commander.fixes.consensus.keys import FileKeys, Keyring
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.tally import tally
+from tests.core.store.databases import Home, incident, opened, url_of
+from tests.fixes.consensus.ballot_box import INCIDENT, NOW, RIGHT, ballot, poll, sent, signed
+from tests.forked import run_command
 
 pytestmark = pytest.mark.usefixtures("processes")
 

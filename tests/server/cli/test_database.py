@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from ..forked import run_command
-from ..postgres import PASSWORD, PostgresServer
-from ..running import REPOSITORY, free_port
+from tests.forked import run_command
+from tests.postgres import PASSWORD, PostgresServer
+from tests.running import REPOSITORY, free_port
 
 pytestmark = pytest.mark.usefixtures("processes")
 

@@ -4,10 +4,10 @@ import asyncio
 
 import pytest
 
-from incident_commander.domain.settings import Settings
-from incident_commander.operating.keys import LEDGER_FILE
-from incident_commander.operating.saved_settings import existing_database
-from incident_commander.paging.routes.stored import Version, encrypted, write_routes
+from incident_commander.core.settings import Settings
+from incident_commander.oncall.routes.stored import Version, encrypted, write_routes
+from incident_commander.server.operating.keys import LEDGER_FILE
+from incident_commander.server.operating.saved_settings import existing_database
 
 from .test_mistakes import run
 

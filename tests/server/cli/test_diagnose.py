@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from ..forked import run_command
-from ..telemetry.case_folder.cases import small_case
+from tests.forked import run_command
+from tests.telemetry.case_folder.cases import small_case
 
 pytestmark = pytest.mark.usefixtures("processes")
 

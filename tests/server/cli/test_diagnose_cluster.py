@@ -5,9 +5,8 @@ import json
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.cli import command_line
-
-from ..analysis.cluster.shop import Shop
+from incident_commander.server.cli import command_line
+from tests.platforms.kubernetes.defects.shop import Shop
 
 
 def diagnose(*arguments):

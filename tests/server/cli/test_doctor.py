@@ -11,13 +11,12 @@ from contextlib import contextmanager
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.cli import command_line
-from incident_commander.cli.checks.intake import intake_rows
-from incident_commander.cli.checks.integrations import integration_rows
-from incident_commander.domain.release import RELEASE
-from incident_commander.domain.settings import Settings
-
-from ..telemetry.json_server import JsonServer, Reply, json_server
+from incident_commander.core.release import RELEASE
+from incident_commander.core.settings import Settings
+from incident_commander.server.cli import command_line
+from incident_commander.server.cli.checks.intake import intake_rows
+from incident_commander.server.cli.checks.integrations import integration_rows
+from tests.telemetry.json_server import JsonServer, Reply, json_server
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 

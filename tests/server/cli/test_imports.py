@@ -7,10 +7,9 @@ import sys
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.cli import command_line
-from incident_commander.domain.release import RELEASE
-
-from ..running import REPOSITORY
+from incident_commander.core.release import RELEASE
+from incident_commander.server.cli import command_line
+from tests.running import REPOSITORY
 
 SERVER_LIBRARIES = {"alembic", "apprise", "botocore", "dbos", "fastapi", "httpx", "reflex", "sqlalchemy", "starlette"}
 
@@ -26,7 +25,7 @@ def imported_by(*arguments):
 
 @pytest.mark.usefixtures("processes")
 def test_help_imports_no_command():
-    assert not imported_by("--help") & {*SERVER_LIBRARIES, "numpy", "incident_commander.domain"}
+    assert not imported_by("--help") & {*SERVER_LIBRARIES, "numpy", "incident_commander.core"}
 
 
 def test_help_lists_the_commands_as_they_describe_themselves():

@@ -10,25 +10,25 @@ from subprocess import CompletedProcess
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.domain.aws_lookups.results import AwsLookup, Findings, LookupRequest
-from incident_commander.domain.base import IncidentId, ServiceName, utc_now
-from incident_commander.domain.labels import CauseLabel
-from incident_commander.domain.memory import Cause
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.replay.incident_case import NotExportable, incident_case, stated_cause
-from incident_commander.response.aws_lookups import keep_lookup
-from incident_commander.response.learning.labels import record_labels
-from incident_commander.response.memory import LocalMemory
-from incident_commander.store import Database
+from incident_commander.core.aws.lookups.results import AwsLookup, Findings, LookupRequest
+from incident_commander.core.base import IncidentId, ServiceName, utc_now
+from incident_commander.core.diagnosis.labels import CauseLabel
+from incident_commander.core.diagnosis.memory import Cause
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.export.incident_case import NotExportable, incident_case, stated_cause
+from incident_commander.incidents.learning.labels import record_labels
+from incident_commander.incidents.learning.memory import LocalMemory
+from incident_commander.incidents.model.aws_lookups import keep_lookup
 from incident_commander.telemetry.case_folder import read_case
 from incident_commander.telemetry.case_folder.labelled import GroundTruth
 from incident_commander.telemetry.sources import Sources
+from tests.core.store.databases import Home, opened, sqlite_home
+from tests.incidents.serving import commander, ended, handed_over, post
+from tests.telemetry.prometheus.past import Past, remembering
 
-from ..response.serving import commander, ended, handed_over, post
-from ..store.databases import Home, opened, sqlite_home
-from ..telemetry.prometheus.past import Past, remembering
 from .test_mistakes import run
 
 FIRST = {"alertname": "HighMemory", "service": "orders", "severity": "critical", "db": "postgres://app:hunter22@db/x"}

@@ -5,8 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from ..actions.test_register import another_worker, told
-from ..store.databases import Home
+from tests.core.store.databases import Home
+from tests.fixes.test_register import another_worker, told
+
 from .test_mistakes import run
 
 pytestmark = pytest.mark.usefixtures("processes")

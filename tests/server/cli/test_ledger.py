@@ -8,12 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.event import NewEvent
-from incident_commander.store import Database, migrate
-
-from ..forked import run_command
-from ..running import REPOSITORY
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import NewEvent
+from incident_commander.core.store import Database, migrate
+from tests.forked import run_command
+from tests.running import REPOSITORY
 
 pytestmark = pytest.mark.usefixtures("processes")
 

@@ -6,10 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.consensus.keys import FileKeys, Keyring
-
-from ..forked import run_command
-from ..running import REPOSITORY
+from incident_commander.fixes.consensus.keys import FileKeys, Keyring
+from tests.forked import run_command
+from tests.running import REPOSITORY
 
 pytestmark = pytest.mark.usefixtures("processes")
 

@@ -2,7 +2,8 @@
 
 import pytest
 
-from ..loopback.receiver import receiving
+from tests.loopback.receiver import receiving
+
 from .test_mistakes import run
 
 pytestmark = pytest.mark.usefixtures("processes")

@@ -4,14 +4,14 @@ import asyncio
 
 import pytest
 
-from incident_commander.cli.checks.notifications import notifications
-from incident_commander.paging.channels.addresses import ContactAddress
-from incident_commander.paging.personal.connecting import connect
-from incident_commander.paging.personal.providers import MailServer
-from incident_commander.paging.tested_addresses import read_tested
+from incident_commander.oncall.channels.addresses import ContactAddress
+from incident_commander.oncall.personal.connecting import connect
+from incident_commander.oncall.personal.providers import MailServer
+from incident_commander.oncall.tested_addresses import read_tested
+from incident_commander.server.cli.checks.notifications import notifications
+from tests.core.access.team import team_in
+from tests.oncall.mail_server import mail_server
 
-from ..access.team import team_in
-from ..paging.mail_server import mail_server
 from .test_mistakes import run
 
 pytestmark = pytest.mark.usefixtures("processes")

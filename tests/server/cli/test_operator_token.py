@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.access import KeptToken
-from incident_commander.access.token import digest_of
+from incident_commander.core.access import KeptToken
+from incident_commander.core.access.token import digest_of
+from tests.running import REPOSITORY, ProcessGroup, free_port
 
-from ..running import REPOSITORY, ProcessGroup, free_port
 from .test_mistakes import run
 
 pytestmark = pytest.mark.usefixtures("processes")

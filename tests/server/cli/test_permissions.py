@@ -7,13 +7,13 @@ from pathlib import Path
 import pytest
 from botocore.session import get_session  # type: ignore[import-untyped]
 
-from incident_commander.actions.aws.permissions import PERMISSIONS_FILE
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.cli.permissions import NoAccount, lookup_statements, statements_for
-from incident_commander.domain.permission import Statement, Where, policy_document
-from incident_commander.domain.settings import Settings
+from incident_commander.core.aws.permission import Statement, Where, policy_document
+from incident_commander.core.settings import Settings
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.platforms.aws.actions.permissions import PERMISSIONS_FILE
+from incident_commander.server.cli.checks.permissions import NoAccount, lookup_statements, statements_for
+from tests.llm.test_services import EVERYTHING
 
-from ..reasoning.test_services import EVERYTHING
 from .test_mistakes import run
 
 ACCOUNT, OTHER = "123456789012", "999988887777"

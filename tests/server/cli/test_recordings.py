@@ -6,13 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.cli.recordings import chosen_recordings
-from incident_commander.replay.recording import load_recording
-from incident_commander.sandbox import load_scenarios
-
-from ..forked import run_command
-from ..loopback.account.stand_in_recordings import RUNS, has_answers
-from ..running import REPOSITORY
+from incident_commander.demo.replay.recording import load_recording
+from incident_commander.demo.simulator import load_scenarios
+from incident_commander.server.cli.demo.recordings import chosen_recordings
+from tests.forked import run_command
+from tests.loopback.account.stand_in_recordings import RUNS, has_answers
+from tests.running import REPOSITORY
 
 KEPT = REPOSITORY / "assets" / "scenarios"
 

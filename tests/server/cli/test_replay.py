@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.cli import command_line
+from incident_commander.server.cli import command_line
 
-RECORDING = Path(__file__).parents[2] / "assets" / "scenarios" / "memory_leak-3.json"
+RECORDING = Path(__file__).parents[3] / "assets" / "scenarios" / "memory_leak-3.json"
 
 
 def replay(*arguments: str) -> tuple[int, str, str]:

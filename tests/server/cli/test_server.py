@@ -10,9 +10,9 @@ import httpx
 import pytest
 
 from incident_commander.bench.process_group import processes
-from incident_commander.cli.server import fingerprint, serve
-from incident_commander.operating.preflight import port_problem
-from incident_commander.ui.hosting.cache import locked
+from incident_commander.server.cli.server import fingerprint, serve
+from incident_commander.server.operating.preflight import port_problem
+from incident_commander.web.ui.hosting.cache import locked
 from tests import http_client
 from tests.running import ProcessGroup, free_port, wait_until
 
@@ -23,9 +23,9 @@ from tests.running import ProcessGroup, free_port, wait_until
         ("rxconfig.py", True),
         ("reflex.lock/package.json", True),
         ("assets/console.css", True),
-        ("incident_commander/ui/ops/page.py", True),
-        ("incident_commander/actions/catalogue.toml", True),
-        ("incident_commander/ui/__pycache__/app.pyc", False),
+        ("incident_commander/web/ui/ops/page.py", True),
+        ("incident_commander/fixes/catalogue.toml", True),
+        ("incident_commander/web/ui/__pycache__/app.pyc", False),
         (".data/commander.db", False),
     ],
 )

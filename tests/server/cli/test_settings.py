@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.cli import command_line
+from incident_commander.server.cli import command_line
 
-PAGE = Path(__file__).parents[2] / "docs" / "reference/settings.md"
+PAGE = Path(__file__).parents[3] / "docs" / "reference/settings.md"
 
 
 def printed(*options: str) -> str:

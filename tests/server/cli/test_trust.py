@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.base import IncidentId, JsonObject
-from incident_commander.domain.event import INSTALLATION, Event, EventKind, NewEvent
-from incident_commander.domain.plan import Authorisation
-from incident_commander.store import Database, migrate
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.event import INSTALLATION, Event, EventKind, NewEvent
+from incident_commander.core.fixes.plan import Authorisation
+from incident_commander.core.store import Database, migrate
+from tests.core.store.databases import incident
+from tests.fixes.consensus.ballot_box import NOW
+from tests.fixes.sites import SCALE, certify
 
-from ..actions.sites import SCALE, certify
-from ..consensus.ballot_box import NOW
-from ..store.databases import incident
 from .test_mistakes import run
 
 pytestmark = pytest.mark.usefixtures("processes")

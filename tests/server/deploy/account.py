@@ -7,12 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.deploy.synthesis import Template
-from incident_commander.domain.release import RELEASE
-
-from ..loopback.aws.client import REGION, client_of
-from ..loopback.ministack import ministack
-from ..running import REPOSITORY
+from incident_commander.core.release import RELEASE
+from incident_commander.server.deploy.synthesis import Template
+from tests.loopback.aws.client import REGION, client_of
+from tests.loopback.ministack import ministack
+from tests.running import REPOSITORY
 
 EXAMPLE = REPOSITORY / "packaging/stages.toml"
 ACCOUNT = "111122223333"

@@ -17,20 +17,20 @@ import pytest
 from botocore.session import get_session
 from typer.testing import CliRunner
 
-from incident_commander.aws import Aws
-from incident_commander.cli import command_line
-from incident_commander.deploy import DeployFailed, cloudformation, frontend, steps
-from incident_commander.deploy.regions import REGIONS
-from incident_commander.deploy.smoke import SmokeTestResult, smoke_tests
-from incident_commander.deploy.stages import SET_BY_STACK, load_stage
-from incident_commander.deploy.synthesis import Blueprint, synthesise
-from incident_commander.domain.release import RELEASE
-from incident_commander.domain.settings import Settings
-from incident_commander.ingest.sources.aws_changes import change_kinds
-from incident_commander.process import KEEP_ALIVE_SECONDS
-from incident_commander.telemetry.aws.permissions import READING
+from incident_commander.alerts.sources.aws_changes import change_kinds
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.release import RELEASE
+from incident_commander.core.settings import Settings
+from incident_commander.platforms.aws.telemetry.permissions import READING
+from incident_commander.server.cli import command_line
+from incident_commander.server.deploy import DeployFailed, cloudformation, frontend, steps
+from incident_commander.server.deploy.regions import REGIONS
+from incident_commander.server.deploy.smoke import SmokeTestResult, smoke_tests
+from incident_commander.server.deploy.stages import SET_BY_STACK, load_stage
+from incident_commander.server.deploy.synthesis import Blueprint, synthesise
+from incident_commander.server.process import KEEP_ALIVE_SECONDS
+from tests.running import REPOSITORY
 
-from ..running import REPOSITORY
 from .account import EXAMPLE, account, client, only_aws, outputs, supported
 
 pytestmark = pytest.mark.loopback
@@ -40,7 +40,7 @@ TOOLS = Path(sys.executable).parent
 ZURICH = "eu-central-2"
 ALL_REGIONS = """
 import sys
-from incident_commander.deploy.stacks.__main__ import Blueprint, main
+from incident_commander.server.deploy.stacks.__main__ import Blueprint, main
 for blueprint in map(Blueprint.model_validate_json, sys.stdin):
     main(blueprint, f"{sys.argv[1]}/{blueprint.stage.region}")
 """
@@ -245,7 +245,7 @@ def test_own_alarms_and_the_budget_reach_people_directly(find):
 @pytest.fixture
 def again(stages, templates, monkeypatch):
     """Deploys the templates with one page. tests/e2e/hosting/test_aws_stack.py has real pages and smoke tests."""
-    monkeypatch.setattr("incident_commander.cli.deploy.synthesise", lambda *_: supported(templates))
+    monkeypatch.setattr("incident_commander.server.cli.deploy.synthesise", lambda *_: supported(templates))
     monkeypatch.setattr(frontend, "export", lambda *_: {"index.html": b"page"})
     monkeypatch.setattr(steps, "smoke_tests", lambda *_: [SmokeTestResult("health", True, "ready")])
     return lambda *options: deploy(stages, *options)

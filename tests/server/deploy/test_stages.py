@@ -2,13 +2,13 @@
 
 import pytest
 
-from incident_commander.deploy import synthesis
-from incident_commander.deploy.availability import differences
-from incident_commander.deploy.cost import estimate
-from incident_commander.deploy.stages import Stage, StageError, load_stage
+from incident_commander.server.deploy import synthesis
+from incident_commander.server.deploy.availability import differences
+from incident_commander.server.deploy.cost import estimate
+from incident_commander.server.deploy.stages import Stage, StageError, load_stage
+from tests.running import REPOSITORY
 
 from ..operating.commands import run
-from ..running import REPOSITORY
 from .account import EXAMPLE
 
 SETTING, BUDGET = 'IC_AWS_REGIONS = ["eu-west-1"]', "budget_usd = 600"

@@ -2,9 +2,8 @@
 
 import croniter  # noqa: F401 - Its import starts a process, which a test of the quick suite must not do.
 
-from incident_commander.reference.pages import generated_pages
-
-from ..running import REPOSITORY
+from incident_commander.server.reference.pages import generated_pages
+from tests.running import REPOSITORY
 
 
 def test_no_generated_page_is_stale():

@@ -7,15 +7,14 @@ import httpx
 import pytest
 from starlette.applications import Starlette
 
-from incident_commander.domain.settings import Settings
-from incident_commander.manual import route
-from incident_commander.manual.build import build, built_manual
-from incident_commander.manual.moved import MOVED_PAGES
-from incident_commander.manual.sources import Sources
-from incident_commander.ui.components.help import TOPICS
-from incident_commander.ui.hosting.cache import BuildFailed
-
-from ..running import REPOSITORY
+from incident_commander.core.settings import Settings
+from incident_commander.server.manual import route
+from incident_commander.server.manual.build import build, built_manual
+from incident_commander.server.manual.moved import MOVED_PAGES
+from incident_commander.server.manual.sources import Sources
+from incident_commander.web.ui.components.help import TOPICS
+from incident_commander.web.ui.hosting.cache import BuildFailed
+from tests.running import REPOSITORY
 
 pytestmark = pytest.mark.usefixtures("processes")
 

@@ -7,7 +7,7 @@ from unittest.mock import patch
 
 import pytest
 
-from incident_commander import cli
+from incident_commander.server import cli
 
 Command = Callable[..., tuple[int, str]]
 

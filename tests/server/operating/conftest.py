@@ -6,11 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from ..forked import ForkedGroup
-from ..postgres import POSTGRESQL
-from ..response.serving import commander, ended, handed_over, post
-from ..running import ProcessGroup
-from ..store.databases import sqlite_home
+from tests.core.store.databases import sqlite_home
+from tests.forked import ForkedGroup
+from tests.incidents.serving import commander, ended, handed_over, post
+from tests.postgres import POSTGRESQL
+from tests.running import ProcessGroup
+
 from .commands import Command, run
 
 

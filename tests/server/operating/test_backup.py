@@ -8,13 +8,13 @@ from zipfile import ZipFile
 
 import pytest
 
-from incident_commander.domain.release import RELEASE
-from incident_commander.store import shown_url
-from incident_commander.store.dialect import migration_engine
+from incident_commander.core.release import RELEASE
+from incident_commander.core.store import shown_url
+from incident_commander.core.store.dialect import migration_engine
+from tests.core.store.databases import Home
+from tests.incidents.serving import commander, ended, post
+from tests.running import REPOSITORY
 
-from ..response.serving import commander, ended, post
-from ..running import REPOSITORY
-from ..store.databases import Home
 from .commands import Command
 
 ELSEWHERE = {"IC_DATA_DIR": "other", "IC_DATABASE_URL": "", "IC_ARCHIVE_DIR": ""}
@@ -96,7 +96,7 @@ def test_nothing_is_overwritten_and_a_wrong_file_or_key_changes_nothing(command:
 
 def test_an_unknown_table_is_backed_up_and_a_newer_schema_is_refused(command: Command, restored: str, monkeypatch):
     # The worker would leave this test's captured stream in the log handlers of later tests.
-    monkeypatch.setattr("incident_commander.cli.worker.configure_logs", lambda _: None)
+    monkeypatch.setattr("incident_commander.server.cli.worker.configure_logs", lambda _: None)
     with migration_engine(restored).begin() as connection:
         connection.exec_driver_sql("CREATE TABLE later AS SELECT 7 AS answer")
         connection.exec_driver_sql("UPDATE alembic_version SET version_num = '9999'")

@@ -13,17 +13,16 @@ import pytest
 from dbos import DBOS
 
 from incident_commander.bench.chaos.servers import receiver
-from incident_commander.cli.checks.machine import _workflow_database
-from incident_commander.cli.checks.notifications import notifications
-from incident_commander.consensus.keys import FileKeys
-from incident_commander.paging.decisions.watcher import Watcher
-from incident_commander.response.assignment import take
-from incident_commander.response.stage_context import load_record
-from incident_commander.response.workflows.engine import Engine
-from incident_commander.views.on_call.overview import overview
-
-from ..response.serving import commander, handed_over, post
-from ..store.databases import Home, sqlite_home
+from incident_commander.fixes.consensus.keys import FileKeys
+from incident_commander.incidents.people.assignment import take
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.incidents.workflows.engine import Engine
+from incident_commander.oncall.decisions.watcher import Watcher
+from incident_commander.server.cli.checks.machine import _workflow_database
+from incident_commander.server.cli.checks.notifications import notifications
+from incident_commander.web.views.on_call.overview import overview
+from tests.core.store.databases import Home, sqlite_home
+from tests.incidents.serving import commander, handed_over, post
 
 CRITICAL = {"alertname": "DiskFull", "service": "billing", "severity": "critical"}
 
@@ -119,7 +118,7 @@ def damage_table(file, table):
 async def test_paging_works_while_a_part_hangs_at_its_start(tmp_path, pages, monkeypatch, name, owner, method):
     (received, settings), answers, real = pages, threading.Event(), getattr(owner, method)
     monkeypatch.setattr(owner, method, lambda *args: answers.wait(120) and real(*args))
-    monkeypatch.setattr("incident_commander.operating.optional_parts.SLOW_SECONDS", 0.2)
+    monkeypatch.setattr("incident_commander.server.operating.optional_parts.SLOW_SECONDS", 0.2)
     async with commander(sqlite_home(tmp_path), **settings) as serving:
         try:
             await post(serving, CRITICAL)
@@ -147,8 +146,8 @@ async def test_a_telemetry_source_and_a_receiver_that_never_answer_stop_neither_
 
 @pytest.mark.usefixtures("processes")
 async def test_finished_workflows_are_deleted_without_retention_and_their_work_is_not_repeated(tmp_path, monkeypatch):
-    monkeypatch.setattr("incident_commander.response.workflows.engine.HISTORY", timedelta(0))
-    monkeypatch.setattr("incident_commander.operating.retention.EVERY_SECONDS", 0.2)
+    monkeypatch.setattr("incident_commander.incidents.workflows.engine.HISTORY", timedelta(0))
+    monkeypatch.setattr("incident_commander.server.operating.retention.EVERY_SECONDS", 0.2)
 
     async def none_left():
         return not await DBOS.list_workflows_async()
@@ -170,8 +169,8 @@ def without_investigations(monkeypatch):
         self._has_started.set()
         started()
 
-    monkeypatch.setattr("incident_commander.composition.optional.Investigations._run", idle)
-    monkeypatch.setattr("incident_commander.response.workers.Workers.warm", lambda _: asyncio.sleep(0))
+    monkeypatch.setattr("incident_commander.server.composition.optional.Investigations._run", idle)
+    monkeypatch.setattr("incident_commander.incidents.workers.Workers.warm", lambda _: asyncio.sleep(0))
 
 
 @pytest.mark.usefixtures("without_investigations")
@@ -189,7 +188,7 @@ async def test_a_leader_that_cannot_write_resigns_until_it_can(postgres, tmp_pat
 
         monkeypatch.setattr(serving.database._writing, "held", hanging)
         with monkeypatch.context() as patch:
-            patch.setattr("incident_commander.operating.leadership.STALLED_SECONDS", 1)
+            patch.setattr("incident_commander.server.operating.leadership.STALLED_SECONDS", 1)
             await until(lambda: False in attempts)
         async with commander(home) as other:
             assert (serving.leadership.leads, other.leadership.leads) == (False, True)
@@ -203,11 +202,11 @@ async def test_a_stalled_paging_loop_is_started_again(tmp_path, pages, monkeypat
 
     async def hang_once(self):
         monkeypatch.setattr(Watcher, "_look_once", look)
-        monkeypatch.setattr("incident_commander.paging.service.STALLED_SECONDS", 1)
+        monkeypatch.setattr("incident_commander.oncall.service.STALLED_SECONDS", 1)
         try:
             await asyncio.Future()
         finally:
-            monkeypatch.setattr("incident_commander.paging.service.STALLED_SECONDS", 30)
+            monkeypatch.setattr("incident_commander.oncall.service.STALLED_SECONDS", 30)
 
     monkeypatch.setattr(Watcher, "_look_once", hang_once)
     async with commander(sqlite_home(tmp_path), **settings) as serving:
@@ -239,7 +238,7 @@ async def test_a_standby_reports_other_routes_the_leaders_problems_and_a_silent_
         leader.leadership.problems["workflow engine"] = (row := _workflow_database(leader.settings)[0])
         assert await until(lambda: problem(other, "workflow engine")) == row.detail
 
-        monkeypatch.setattr("incident_commander.operating.leadership.SILENT", timedelta(seconds=1))
+        monkeypatch.setattr("incident_commander.server.operating.leadership.SILENT", timedelta(seconds=1))
         monkeypatch.setattr(leader.database, "try_write", lambda *_: asyncio.Future())
         assert "nobody is being paged" in await until(lambda: problem(other, "leader"))
 

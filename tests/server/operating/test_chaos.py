@@ -5,7 +5,7 @@ import json
 import pytest
 
 from incident_commander.bench.chaos import faults
-from incident_commander.store.dialect import migration_engine
+from incident_commander.core.store.dialect import migration_engine
 
 from .commands import Command
 

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.composition import build
-from incident_commander.domain.settings import Settings
-from incident_commander.operating.keys import public_keys
+from incident_commander.core.settings import Settings
+from incident_commander.server.composition import build
+from incident_commander.server.operating.keys import public_keys
 
 from .commands import Command
 

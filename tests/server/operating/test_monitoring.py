@@ -12,8 +12,7 @@ from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTrace
 from incident_commander.bench.chaos.installation import Installation
 from incident_commander.bench.chaos.servers import receiver
 from incident_commander.bench.chaos.workload import Workload
-
-from ..running import REPOSITORY, require_program
+from tests.running import REPOSITORY, require_program
 
 ALARMS = REPOSITORY / "incident_commander" / "operating" / "alarms.yml"
 NAMES = re.findall(r"alert: (\w+)", ALARMS.read_text())

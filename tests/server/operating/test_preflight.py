@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.settings import Settings, read_settings
-from incident_commander.operating.data_folder import prepare_data_folder
+from incident_commander.core.settings import Settings, read_settings
+from incident_commander.server.operating.data_folder import prepare_data_folder
 
 from .commands import Command
 
@@ -108,7 +108,7 @@ def test_doctor_and_a_starting_worker_say_when_strangers_can_send_alerts(
 ) -> None:
     rows = json.loads(command("doctor", "--json", **settings)[1])["checks"]
     assert [row["state"] for row in rows if row["name"] == "alert intake"] == [state]
-    monkeypatch.setattr("incident_commander.cli.worker.configure_logs", lambda _: None)
+    monkeypatch.setattr("incident_commander.server.cli.worker.configure_logs", lambda _: None)
     command("worker", IC_OPERATOR_TOKEN="too short to start", **settings)
     assert ("alert intake is open" in caplog.text) == (state == "degraded")
     can_strangers_read = state != "off"

@@ -7,8 +7,7 @@ import pytest
 
 from incident_commander.bench.chaos.installation import Installation
 from incident_commander.bench.chaos.servers import receiver
-
-from ..running import wait_until
+from tests.running import wait_until
 
 pytestmark = [pytest.mark.full, pytest.mark.usefixtures("external_programs", "forked_workers")]
 PATH = "/api/on-call/routes"

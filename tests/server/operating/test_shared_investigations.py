@@ -11,12 +11,11 @@ import pytest
 
 from incident_commander.bench.chaos.installation import Installation
 from incident_commander.bench.chaos.servers import NotInstalled
-from incident_commander.bench.growth import preloaded_prometheus
-from incident_commander.bench.investigations import _DOUBLED, _FINISHED, SERVICES, alert, delayed
-from incident_commander.domain.base import utc_now
-from incident_commander.response.spreading.follower import PART
-
-from ..running import wait_until
+from incident_commander.bench.performance.growth import preloaded_prometheus
+from incident_commander.bench.performance.investigations import _DOUBLED, _FINISHED, SERVICES, alert, delayed
+from incident_commander.core.base import utc_now
+from incident_commander.incidents.spreading.follower import PART
+from tests.running import wait_until
 
 pytestmark = [pytest.mark.full, pytest.mark.usefixtures("external_programs", "forked_workers")]
 PATIENCE = 120

@@ -12,24 +12,24 @@ from pathlib import Path
 import httpx
 import pytest
 
-from incident_commander.actions.gate import Gate, Unauthorised
 from incident_commander.bench.chaos.servers import receiver
-from incident_commander.composition import build, running
-from incident_commander.domain.settings import BadSettings, Settings
-from incident_commander.operating import startup
-from incident_commander.operating.parts import ESSENTIAL, PARTS
-from incident_commander.operating.startup import prepare_start, read_server_settings, wait_for_port
-from incident_commander.paging.routes.routing_file import RoutingError
-from incident_commander.store import DatabaseUnusable, migrate
-from incident_commander.store.dialect import migration_engine
+from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.core.store import DatabaseUnusable, migrate
+from incident_commander.core.store.dialect import migration_engine
+from incident_commander.fixes.policy.gate import Gate, Unauthorised
+from incident_commander.oncall.routes.routing_file import RoutingError
+from incident_commander.server.composition import build, running
+from incident_commander.server.operating import startup
+from incident_commander.server.operating.parts import ESSENTIAL, PARTS
+from incident_commander.server.operating.startup import prepare_start, read_server_settings, wait_for_port
+from tests import http_client
+from tests.fixes import sites
+from tests.forked import ForkedGroup
+from tests.http_server import QuietHandler, http_server
+from tests.incidents.serving import post
+from tests.plugins.conftest import install  # noqa: F401 - a fixture
+from tests.postgres import POSTGRESQL
 
-from .. import http_client
-from ..actions import sites
-from ..forked import ForkedGroup
-from ..http_server import QuietHandler, http_server
-from ..plugins.conftest import install  # noqa: F401 - a fixture
-from ..postgres import POSTGRESQL
-from ..response.serving import post
 from .test_broken_parts import CRITICAL, get, until
 
 NONSENSE = "= [ nonsense\n"
@@ -54,7 +54,7 @@ def folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("IC_DATA_DIR", str(tmp_path / "data"))
     monkeypatch.setattr(startup, "RETRY_SECONDS", 0.01)
-    monkeypatch.setattr("incident_commander.cli.worker.configure_logs", lambda _: None)
+    monkeypatch.setattr("incident_commander.server.cli.worker.configure_logs", lambda _: None)
 
 
 @pytest.fixture
@@ -69,11 +69,11 @@ def quick_looks(monkeypatch):
         self._has_started.set()
         started()
 
-    monkeypatch.setattr("incident_commander.composition.optional.Investigations._run", idle)
-    monkeypatch.setattr("incident_commander.response.workers.Workers.warm", lambda _: asyncio.sleep(0))
-    monkeypatch.setattr("incident_commander.operating.part_monitor.LOOK_SECONDS", 0.05)
-    monkeypatch.setattr("incident_commander.composition.optional.FILE_SETTLE_SECONDS", 0)
-    monkeypatch.setattr("incident_commander.paging.routes.reloading.LOOK_EVERY_SECONDS", 0.05)
+    monkeypatch.setattr("incident_commander.server.composition.optional.Investigations._run", idle)
+    monkeypatch.setattr("incident_commander.incidents.workers.Workers.warm", lambda _: asyncio.sleep(0))
+    monkeypatch.setattr("incident_commander.server.operating.part_monitor.LOOK_SECONDS", 0.05)
+    monkeypatch.setattr("incident_commander.server.composition.optional.FILE_SETTLE_SECONDS", 0)
+    monkeypatch.setattr("incident_commander.oncall.routes.reloading.LOOK_EVERY_SECONDS", 0.05)
 
 
 def write(name, text):

@@ -8,10 +8,9 @@ from pathlib import Path
 import httpx
 import pytest
 
-from incident_commander.domain.base import IncidentId
-
-from ..response.serving import commander, ended, first, handed_over, post
-from ..store.databases import Home, sqlite_home
+from incident_commander.core.base import IncidentId
+from tests.core.store.databases import Home, sqlite_home
+from tests.incidents.serving import commander, ended, first, handed_over, post
 
 pytestmark = pytest.mark.usefixtures("processes")
 
@@ -47,7 +46,7 @@ async def test_a_paced_practice_run_is_started_approved_and_scraped_on_the_other
 
 
 async def test_a_locked_database_makes_senders_try_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("incident_commander.store.dialect.BUSY_TIMEOUT_MS", 200)
+    monkeypatch.setattr("incident_commander.core.store.dialect.BUSY_TIMEOUT_MS", 200)
     async with (
         commander(sqlite_home(tmp_path)) as serving,
         httpx.AsyncClient(transport=httpx.ASGITransport(serving.api), base_url="http://localhost") as client,

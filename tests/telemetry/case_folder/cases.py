@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from ...running import PUBLIC_DATA
+from tests.running import PUBLIC_DATA
 
 GIVEN = PUBLIC_DATA / "rootcausebench" / "cases"
 FIRED_AT = "2026-03-02T10:00:00Z"

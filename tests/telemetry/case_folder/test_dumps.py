@@ -7,17 +7,16 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.domain.cluster import Autoscaler, Event, Node, Pod, Service
-from incident_commander.domain.telemetry import LAST_WORDS
-from incident_commander.kube.redaction import redacted
-from incident_commander.replay.case_secrets import without_any_secret
+from incident_commander.core.kubernetes import Autoscaler, Event, Node, Pod, Service
+from incident_commander.core.telemetry import LAST_WORDS
+from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.incidents.export.case_secrets import without_any_secret
+from incident_commander.platforms.kubernetes.client.redaction import redacted
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder, read_case, write_case
 from incident_commander.telemetry.case_folder.dump import files
-from incident_commander.views.case_report import diagnose_folder
-from incident_commander.views.case_text import case_text
-
-from ...analysis.cluster.shop import NOW, Shop, ago
+from incident_commander.web.views.terminal.case_report import diagnose_folder
+from incident_commander.web.views.terminal.case_text import case_text
+from tests.platforms.kubernetes.defects.shop import NOW, Shop, ago
 
 WARNING = "Warning: v1 Endpoints is deprecated\nE0304 12:00:00.000000 1 memcache.go:287] couldn't get resources\n"
 LOG = "==== START logs for container app of pod {0} ====\n{1}==== END logs for container app of pod {0} ====\n"

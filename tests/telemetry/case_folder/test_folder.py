@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import Gap, LogSummary, Service
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Gap, LogSummary, Service
 from incident_commander.telemetry.case_folder import CaseFolderError, read_case
 
 from .cases import given_cases, small_case

@@ -2,16 +2,16 @@
 
 from dataclasses import replace
 
-from incident_commander.analysis.root_cause.pipeline import analyse
-from incident_commander.domain.telemetry import AlertSignal, Observations, Window
-from incident_commander.replay.case_secrets import without_any_secret
-from incident_commander.replay.host_history import host_as_of
+from incident_commander.core.telemetry import AlertSignal, Observations, Window
+from incident_commander.diagnosis.root_cause.pipeline import analyse
+from incident_commander.incidents.export.case_secrets import without_any_secret
+from incident_commander.incidents.export.host_history import host_as_of
+from incident_commander.platforms.hosts.telemetry.changes import host_changes
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder, read_case, write_case
 from incident_commander.telemetry.case_folder.hosts import MAX_HOSTS
-from incident_commander.telemetry.hosts.changes import host_changes
-from incident_commander.views.case_report import diagnose_folder
-from incident_commander.views.case_text import case_text
-from tests.analysis.observations.test_hosts import ALERT, NOW, TOPOLOGY, at, edit, host, stop
+from incident_commander.web.views.terminal.case_report import diagnose_folder
+from incident_commander.web.views.terminal.case_text import case_text
+from tests.diagnosis.observations.test_hosts import ALERT, NOW, TOPOLOGY, at, edit, host, stop
 
 
 def sample(seconds):

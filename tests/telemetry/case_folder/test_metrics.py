@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.domain.spreadsheet.header import find_header
-from incident_commander.domain.telemetry import MetricSeries
+from incident_commander.core.spreadsheet.header import find_header
+from incident_commander.core.telemetry import MetricSeries
 from incident_commander.telemetry.case_folder import metrics as reader
 from incident_commander.telemetry.case_folder.documents import Skipped
 from incident_commander.telemetry.case_folder.metric_cells import Notation

@@ -3,9 +3,8 @@
 import numpy as np
 
 from incident_commander.telemetry.case_folder.moment import clearest
-
-from ...analysis.root_cause.test_ranking import N, at, observe
-from ...analysis.series import level, series
+from tests.diagnosis.root_cause.test_ranking import N, at, observe
+from tests.diagnosis.series import level, series
 
 
 def failing(until):

@@ -9,13 +9,13 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import Impact
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.telemetry import AlertSignal, Gap, Window
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Impact
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import AlertSignal, Gap, Window
+from incident_commander.fixes.agents.diagnosis import diagnose
 from incident_commander.telemetry.case_folder import CaseFolder, documents, metrics, read_case, write_case
-from incident_commander.views.case_report import diagnose_folder
+from incident_commander.web.views.terminal.case_report import diagnose_folder
 
 from .cases import small_case
 from .test_writing import assert_same

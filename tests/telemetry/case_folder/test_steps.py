@@ -3,8 +3,8 @@
 import json
 from datetime import UTC, datetime
 
-from incident_commander.domain.telemetry import GitOps, ReleaseStep
-from incident_commander.ingest.sources.pagerduty import parse_pagerduty_change
+from incident_commander.alerts.sources.pagerduty import parse_pagerduty_change
+from incident_commander.core.telemetry import GitOps, ReleaseStep
 from incident_commander.telemetry.case_folder import read_case, write_case
 
 from .cases import small_case

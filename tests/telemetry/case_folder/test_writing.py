@@ -8,8 +8,8 @@ import numpy as np
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import (
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import (
     Change,
     Inference,
     LogRecord,

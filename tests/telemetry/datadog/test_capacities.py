@@ -5,10 +5,10 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.analysis.risks import assess
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.risk import CapacityPort
-from incident_commander.domain.telemetry import Window
+from incident_commander.core.diagnosis.risk import CapacityPort
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Window
+from incident_commander.diagnosis.risks import assess
 
 from .organisation import Reported
 

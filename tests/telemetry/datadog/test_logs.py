@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.domain.telemetry import Incomplete, Window
+from incident_commander.core.telemetry import Incomplete, Window
 from incident_commander.telemetry.datadog import DatadogSource
 from incident_commander.telemetry.datadog.client import LogAttributes
 from incident_commander.telemetry.datadog.logs import record_of

@@ -7,8 +7,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Incomplete, MetricSeries, Window
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Incomplete, MetricSeries, Window
 from incident_commander.telemetry.datadog import DatadogAt, DatadogSource
 from incident_commander.telemetry.datadog.client import Group, QueriedSeries
 from incident_commander.telemetry.datadog.readings import MetricDefinition

@@ -6,8 +6,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Gap, Incomplete, Window
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, Window
 from incident_commander.telemetry.datadog import DatadogAt, DatadogSource
 from incident_commander.telemetry.datadog.source import address_of
 from incident_commander.telemetry.source import SourceMisconfigured

@@ -3,7 +3,7 @@
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-from incident_commander.domain.telemetry import Incomplete, LogRecord, Window
+from incident_commander.core.telemetry import Incomplete, LogRecord, Window
 from incident_commander.telemetry.log_files.source import LogFilesSource
 from incident_commander.telemetry.topology_file import ServiceFacts
 

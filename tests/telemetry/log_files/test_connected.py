@@ -6,20 +6,20 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.analysis.logs.patterns import rising_patterns
-from incident_commander.connections import sources_of
-from incident_commander.domain.settings import Settings
-from incident_commander.domain.telemetry import Topology
-from incident_commander.health import telemetry_rows
-from incident_commander.onboarding.starter_files import starter_files
-from incident_commander.response.observe import observe
+from incident_commander.core.settings import Settings
+from incident_commander.core.telemetry import Topology
+from incident_commander.diagnosis.logs.patterns import rising_patterns
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
+from incident_commander.server.connections import sources_of
+from incident_commander.server.health import telemetry_rows
 from incident_commander.telemetry.case_folder import read_case
 from incident_commander.telemetry.prometheus.queries import load_queries
 from incident_commander.telemetry.source import SourceMisconfigured
 from incident_commander.telemetry.unconfigured import NoTelemetry
+from incident_commander.web.setup.starter_files import starter_files
+from tests.running import REPOSITORY
 
-from ...running import REPOSITORY
 from ..loki.server import fake_loki
 from ..loki.test_logs import ago
 from ..test_topology_file import file

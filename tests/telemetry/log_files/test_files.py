@@ -13,8 +13,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.telemetry.log_files import files, reading
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.telemetry.log_files import files
+from incident_commander.telemetry.log_files import service_logs as reading
 from incident_commander.telemetry.log_files import source as source_module
 from incident_commander.telemetry.log_files.source import LogFilesSource
 from incident_commander.telemetry.topology_file import ServiceFacts

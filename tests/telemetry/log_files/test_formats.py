@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.domain.telemetry import Window
+from incident_commander.core.telemetry import Window
 from incident_commander.telemetry.log_files.entries import entries_of
 from incident_commander.telemetry.log_files.lines import LONGEST_ENTRY, parse
 

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Window
-from incident_commander.telemetry.log_files import reading
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Window
+from incident_commander.telemetry.log_files import service_logs as reading
 from incident_commander.telemetry.log_files import source as source_module
 from incident_commander.telemetry.log_files.source import LogFilesSource
 from incident_commander.telemetry.topology_file import ServiceFacts

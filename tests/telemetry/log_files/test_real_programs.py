@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.telemetry import Window
+from incident_commander.core.telemetry import Window
 from incident_commander.telemetry.log_files.source import LogFilesSource
 from incident_commander.telemetry.topology_file import ServiceFacts
+from tests.postgres import postgres_server
 
-from ...postgres import postgres_server
 from .logs import reasons, source
 
 pytestmark = [pytest.mark.full, pytest.mark.usefixtures("external_programs")]

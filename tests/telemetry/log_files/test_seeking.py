@@ -10,7 +10,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.telemetry.log_files import reading, seeking
+from incident_commander.telemetry.log_files import seeking
+from incident_commander.telemetry.log_files import service_logs as reading
 from incident_commander.telemetry.log_files.entries import entries_of
 from incident_commander.telemetry.log_files.seeking import DISORDER_SECONDS, Log
 

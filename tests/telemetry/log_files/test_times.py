@@ -11,18 +11,18 @@ from zoneinfo import ZoneInfo, available_timezones
 
 import pytest
 
-from incident_commander.cli.checks.sources import source_checks
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.settings import Settings
-from incident_commander.domain.telemetry import Window
-from incident_commander.onboarding.saved import Saved
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.settings import Settings
+from incident_commander.core.telemetry import Window
+from incident_commander.server.cli.checks.sources import source_checks
 from incident_commander.telemetry.log_files.dates import USUAL_STYLE, TimeStyle, unix_time
 from incident_commander.telemetry.log_files.lines import parse
-from incident_commander.telemetry.log_files.reading import LogScan
+from incident_commander.telemetry.log_files.service_logs import LogScan
 from incident_commander.telemetry.log_files.source import LogFilesSource
 from incident_commander.telemetry.log_files.time_formats import KnownFormat, compiled, known_formats
 from incident_commander.telemetry.log_files.time_zones import ABBREVIATIONS
 from incident_commander.telemetry.topology_file import ServiceFacts
+from incident_commander.web.setup.saved import Saved
 
 from ..test_topology_file import file
 from .logs import AT, WINDOW, reasons

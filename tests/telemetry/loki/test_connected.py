@@ -5,11 +5,11 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.connections import sources_of
-from incident_commander.domain.settings import Settings
-from incident_commander.health import telemetry_rows
-from incident_commander.response.observe import observe
+from incident_commander.core.settings import Settings
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
+from incident_commander.server.connections import sources_of
+from incident_commander.server.health import telemetry_rows
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from ..json_server import Reply

@@ -6,8 +6,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.bench.sources import LONG_LINES
-from incident_commander.domain.telemetry import Incomplete, Suspect, Window
+from incident_commander.bench.performance.sources import LONG_LINES
+from incident_commander.core.telemetry import Incomplete, Suspect, Window
 from incident_commander.telemetry.log_parsing.records import fields_in
 from incident_commander.telemetry.loki import LokiAt, LokiSource
 

@@ -6,8 +6,8 @@ from email.utils import format_datetime
 import httpx
 import pytest
 
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Gap, Incomplete
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete
 from incident_commander.telemetry.loki import LokiAt, LokiSource
 from incident_commander.telemetry.source import SourceMisconfigured
 

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.settings import Settings
-from incident_commander.domain.telemetry import Incomplete, LogRecord, Window
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.settings import Settings
+from incident_commander.core.telemetry import Incomplete, LogRecord, Window
 from incident_commander.telemetry.opensearch import OpenSearchAt, OpenSearchSource
 from incident_commander.telemetry.source import SourceState
 

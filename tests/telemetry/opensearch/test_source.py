@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Gap, Incomplete, Window
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, Window
 from incident_commander.telemetry.opensearch import OpenSearchAt, OpenSearchSource
 from incident_commander.telemetry.source import SourceMisconfigured
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import numpy as np
 from pydantic import BaseModel, ConfigDict
 
-from incident_commander.domain.telemetry import MetricSeries
+from incident_commander.core.telemetry import MetricSeries
 
 from .past import Past
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-from incident_commander.domain.telemetry import MetricSeries, Window
+from incident_commander.core.telemetry import MetricSeries, Window
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 from tests.loopback.monitoring import Rule, prometheus
 

@@ -3,8 +3,8 @@
 import re
 from datetime import timedelta
 
-from incident_commander.domain.telemetry import Window
-from incident_commander.risks.assessing import duplicates_among, readings_of
+from incident_commander.core.telemetry import Window
+from incident_commander.incidents.risks.assessing import duplicates_among, readings_of
 
 from .past import source_at
 

@@ -3,7 +3,7 @@
 import promql_parser as promql
 import pytest
 
-from incident_commander.telemetry.prometheus.conditions import conditions_of
+from incident_commander.telemetry.prometheus.alert_rules.conditions import conditions_of
 
 
 @pytest.mark.parametrize(

@@ -4,11 +4,11 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.analysis.risks import assess, is_clear
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.risk import CapacityPort
-from incident_commander.domain.telemetry import Window
-from incident_commander.telemetry.prometheus import capacities
+from incident_commander.core.diagnosis.risk import CapacityPort
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Window
+from incident_commander.diagnosis.risks import assess, is_clear
+from incident_commander.telemetry.prometheus.capacity import capacities
 from tests.running import free_port
 
 from .past import remembering, source_at

@@ -9,14 +9,14 @@ from datetime import timedelta
 import numpy as np
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Details, Gap, MetricSeries, Suspect, Window
-from incident_commander.ingest.sources.prometheus import parse_prometheus
-from incident_commander.response.observe import observe
+from incident_commander.alerts.sources.prometheus import parse_prometheus
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Details, Gap, MetricSeries, Suspect, Window
+from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource, discovery
 from incident_commander.telemetry.prometheus.readings import VERSION_LABELS
 from incident_commander.telemetry.sources import Sources, with_prometheus

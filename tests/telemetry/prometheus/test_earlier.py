@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.telemetry import Window, from_epoch
+from incident_commander.core.telemetry import Window, from_epoch
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
+from tests.loopback.monitoring import prometheus
 
-from ...loopback.monitoring import prometheus
 from .past import Past
 
 pytestmark = [pytest.mark.loopback, pytest.mark.usefixtures("external_programs")]

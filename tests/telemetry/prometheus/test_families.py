@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from incident_commander.domain.base import ServiceName
+from incident_commander.core.base import ServiceName
 from incident_commander.telemetry.prometheus.client import RangeSeries
 from incident_commander.telemetry.prometheus.families import Scraped, comparable, constants
 from incident_commander.telemetry.prometheus.pace import Grid

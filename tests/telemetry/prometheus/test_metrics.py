@@ -6,7 +6,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from incident_commander.domain.telemetry import Incomplete, MetricSeries, Window
+from incident_commander.core.telemetry import Incomplete, MetricSeries, Window
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 
 from .past import EVERY, Past, read, remembering

@@ -6,13 +6,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.telemetry import Observations
-from incident_commander.reasoning.investigation.citations import Section, Shown
-from incident_commander.reasoning.investigation.tools import ToolError
-from incident_commander.reasoning.masking import Masks
-from incident_commander.response.incident_tools import tools_for
-from incident_commander.telemetry.prometheus import signals
+from incident_commander.core.telemetry import Observations
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.model.tools import tools_for
+from incident_commander.llm.investigation.citations import Section, Shown
+from incident_commander.llm.investigation.tools import ToolError
+from incident_commander.llm.masking import Masks
+from incident_commander.telemetry.prometheus.alert_rules import signals
 from incident_commander.telemetry.sources import Sources, with_prometheus
 from tests.telemetry.prometheus.past import MINUTES, Past, remembering, source_at
 

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.cli.checks.coverage import print_coverage
-from incident_commander.domain.settings import Settings
-from incident_commander.ingest.identity import service
+from incident_commander.alerts.naming.identity import service
+from incident_commander.core.settings import Settings
+from incident_commander.server.cli.checks.coverage import print_coverage
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource, load_queries
 
 from .past import Past, read, remembering

@@ -8,13 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.telemetry import Window
+from incident_commander.core.telemetry import Window
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
+from tests import http_client
+from tests.http_server import QuietHandler, http_server
 from tests.loopback.monitoring import prometheus
 from tests.running import wait_until
-
-from ... import http_client
-from ...http_server import QuietHandler, http_server
 
 pytestmark = pytest.mark.usefixtures("external_programs")
 

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.domain.telemetry import Window
+from incident_commander.core.telemetry import Window
 from incident_commander.telemetry.prometheus.client import Moment
 from incident_commander.telemetry.prometheus.pace import INTERVAL, MOST_POINTS, Grid, Pace
 from tests.loopback.monitoring import prometheus

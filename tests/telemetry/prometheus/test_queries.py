@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.analysis.meaning.metric_kinds import meaning_of
-from incident_commander.sandbox.archive import COLUMNS
+from incident_commander.demo.simulator.archive import COLUMNS
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
 from incident_commander.telemetry.prometheus import QueriesError, load_queries
 
 READING = 'metric = "x"\nunit = "count"\nexporter = "y"\n'

@@ -3,8 +3,8 @@
 import pytest
 from pydantic import ValidationError
 
+from incident_commander.telemetry.prometheus.capacity.limits import KnownLimit, known_limits
 from incident_commander.telemetry.prometheus.dotted_names import DottedNames
-from incident_commander.telemetry.prometheus.limits import KnownLimit, known_limits
 from incident_commander.telemetry.prometheus.readings import selected_names
 
 from .past import remembering

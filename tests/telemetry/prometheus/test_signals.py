@@ -8,14 +8,14 @@ from urllib.parse import quote
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.backtest.past import PastClock
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.plan import Check, Registered
-from incident_commander.domain.ports import Environment
-from incident_commander.domain.telemetry import AlertSignal, Observations, from_epoch
-from incident_commander.response.observe import observe
-from incident_commander.response.verification import watch_checks
+from incident_commander.core.alert import Alert
+from incident_commander.core.fixes.plan import Check, Registered
+from incident_commander.core.ports import Environment
+from incident_commander.core.telemetry import AlertSignal, Observations, from_epoch
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.backtest.past import PastClock
+from incident_commander.incidents.collecting.observe import observe
+from incident_commander.incidents.fixing.verification import watch_checks
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 from incident_commander.telemetry.sources import Sources, with_prometheus
 from tests.loopback.monitoring import Rule

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.breaker import Breaker
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Gap, Incomplete, Suspect, Window
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, Suspect, Window
+from incident_commander.core.utilities.breaker import Breaker
 from incident_commander.telemetry.json_api import AT_ONCE
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 from incident_commander.telemetry.source import SourceMisconfigured

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.parse import parse_qs, unquote, urlsplit
 
-from ...http_server import QuietHandler, http_server
+from tests.http_server import QuietHandler, http_server
 
 TOKEN = "a-token-that-may-read"
 FIRST = {

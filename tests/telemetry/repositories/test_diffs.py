@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.analysis.changes.effects import effects_of
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import Change, Gap, Incomplete
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change, Gap, Incomplete
+from incident_commander.diagnosis.changes.effects import effects_of
 from incident_commander.telemetry.repositories import DeployDiffs, RepositoriesAt
 from incident_commander.telemetry.source import SourceMisconfigured
-from tests.store.databases import NOON
+from tests.core.store.databases import NOON
 from tests.telemetry.repositories.code_host import FIRST, TOKEN, CodeHost, Reply, Repository, code_host
 
 CHECKOUT = ServiceName("checkout")

@@ -9,17 +9,17 @@ import pytest
 from pydantic import SecretStr
 from typer.testing import CliRunner
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.analysis.changes.effects import effects_of
-from incident_commander.cli import command_line
-from incident_commander.connections import sources_of
-from incident_commander.domain.settings import Settings
-from incident_commander.domain.telemetry import Window
-from incident_commander.ingest.sources.pagerduty import parse_pagerduty_change
+from incident_commander.alerts.sources.pagerduty import parse_pagerduty_change
+from incident_commander.core.settings import Settings
+from incident_commander.core.telemetry import Window
+from incident_commander.diagnosis.changes.effects import effects_of
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.server.cli import command_line
+from incident_commander.server.connections import sources_of
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 from incident_commander.telemetry.repositories.mapping import load_repositories
+from tests.core.store.databases import NOON, opened
 from tests.running import REPOSITORY
-from tests.store.databases import NOON, opened
 from tests.telemetry.repositories.code_host import FIRST, TOKEN, Repository, code_host
 
 

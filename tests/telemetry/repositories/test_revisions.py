@@ -2,10 +2,10 @@
 
 import pytest
 
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import Change
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change
 from incident_commander.telemetry.repositories.revisions import Revision, previous_revision_of, revision_of
-from tests.store.databases import NOON
+from tests.core.store.databases import NOON
 
 SHA = "4f2a91c0d5e6b7a8091a2b3c4d5e6f708192a3b4"
 

@@ -7,8 +7,8 @@ from dataclasses import replace
 
 import numpy as np
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.response.observe import observe
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
 from tests.lab.connected import connected
 from tests.lab.prometheus.vectors import Vector
 from tests.lab.recording import LogFile, Recording

@@ -4,11 +4,12 @@ import asyncio
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.telemetry import Suspect, Window, from_epoch
-from incident_commander.onboarding.corrections import with_corrections
-from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource, inventory, survey
+from incident_commander.core.telemetry import Suspect, Window, from_epoch
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
+from incident_commander.telemetry.prometheus.services import inventory, survey
 from incident_commander.telemetry.topology_file import Statements, TopologyFileError
+from incident_commander.web.setup.corrections import with_corrections
 
 from .site import END, SITE, START, seen_at, serving
 

@@ -2,12 +2,12 @@
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.discovery.hosts import ip_hash
-from incident_commander.domain.telemetry import LogRecord, Service, Suspect, Topology, Window, from_epoch
-from incident_commander.telemetry.prometheus.inventory import inventory_of
+from incident_commander.core.discovery.hosts import ip_hash
+from incident_commander.core.telemetry import LogRecord, Service, Suspect, Topology, Window, from_epoch
+from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.telemetry.prometheus.queries import load_queries
-from incident_commander.telemetry.prometheus.survey import COMPOSE_LABELS, Sample, Survey, measures_of
+from incident_commander.telemetry.prometheus.services.inventory import inventory_of
+from incident_commander.telemetry.prometheus.services.survey import COMPOSE_LABELS, Sample, Survey, measures_of
 from incident_commander.telemetry.topology.logged_calls import with_logged_calls
 from incident_commander.telemetry.topology.merging import merged_topology
 

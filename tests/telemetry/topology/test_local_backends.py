@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.domain.telemetry import Service, Topology
+from incident_commander.core.telemetry import Service, Topology
 from incident_commander.telemetry.topology.assumed_calls import with_assumed_calls
 
 

@@ -6,19 +6,19 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.alert import DISCOVERED_SERVICE, Alert
-from incident_commander.domain.base import ServiceName, utc_now
-from incident_commander.domain.cluster.state import ClusterState, service_name
-from incident_commander.domain.telemetry import Suspect
-from incident_commander.ingest.correlation import CallPaths
-from incident_commander.ingest.grouping import subject
-from incident_commander.ingest.identity import service
-from incident_commander.response.former_names import with_inherited_telemetry
-from incident_commander.response.observe import observe
+from incident_commander.alerts.grouping.correlation import CallPaths
+from incident_commander.alerts.grouping.matching import subject
+from incident_commander.alerts.naming.identity import service
+from incident_commander.core.alert import DISCOVERED_SERVICE, Alert
+from incident_commander.core.base import ServiceName, utc_now
+from incident_commander.core.kubernetes.state import ClusterState, service_name
+from incident_commander.core.telemetry import Suspect
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.former_names import with_inherited_telemetry
+from incident_commander.incidents.collecting.observe import observe
 from incident_commander.telemetry.prometheus import load_queries
-from incident_commander.telemetry.prometheus.splits import separation_of
-from incident_commander.telemetry.prometheus.survey import Sample, Survey
+from incident_commander.telemetry.prometheus.services.splits import separation_of
+from incident_commander.telemetry.prometheus.services.survey import Sample, Survey
 from tests.lab.connected import connected
 from tests.lab.prometheus.vectors import Vector
 from tests.lab.recording import Recording

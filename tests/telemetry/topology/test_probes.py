@@ -4,13 +4,13 @@ from dataclasses import dataclass
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.telemetry import Topology, from_epoch
-from incident_commander.ingest import parse_alertmanager
-from incident_commander.paging.matching import SERVICE_OR_MACHINE, Matcher, RouteCriteria, label_matchers
-from tests.ingest.intake_bench import IntakeBench
-from tests.ingest.worlds import Worlds
-from tests.store.databases import opened
+from incident_commander.alerts import parse_alertmanager
+from incident_commander.core.telemetry import Topology, from_epoch
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.oncall.matching import SERVICE_OR_MACHINE, Matcher, RouteCriteria, label_matchers
+from tests.alerts.intake_bench import IntakeBench
+from tests.alerts.worlds import Worlds
+from tests.core.store.databases import opened
 
 from .site import END, SITE, seen_at, serving
 

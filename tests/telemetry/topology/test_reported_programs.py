@@ -1,7 +1,7 @@
 """Each program that an agent, an exporter or a platform reports on is a service with its own metrics."""
 
-from incident_commander.domain.telemetry import AccountNames, Service, Topology
-from incident_commander.ingest.identity import service
+from incident_commander.alerts.naming.identity import service
+from incident_commander.core.telemetry import AccountNames, Service, Topology
 from incident_commander.telemetry.topology.merging import merged_topology
 
 from .test_platforms import named, serving

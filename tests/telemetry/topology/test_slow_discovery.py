@@ -6,13 +6,14 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from incident_commander.ingest import intake
-from incident_commander.paging.decisions.updates import PATIENCE
+from incident_commander.alerts import intake
+from incident_commander.oncall.decisions.updates import PATIENCE
 from incident_commander.telemetry.merging import MergedTopology
-from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource, inventory
+from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
+from incident_commander.telemetry.prometheus.services import inventory
+from tests.alerts.worlds import Worlds
 from tests.http_server import QuietHandler, http_server
-from tests.ingest.worlds import Worlds
-from tests.paging.team import team
+from tests.oncall.team import team
 
 FOREVER = 3600.0
 

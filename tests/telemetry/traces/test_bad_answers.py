@@ -9,8 +9,8 @@ from email.utils import format_datetime
 
 import pytest
 
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Gap, Incomplete, Window
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, Window
 from incident_commander.telemetry.source import SourceMisconfigured
 from incident_commander.telemetry.traces import ServerAt, TracesSource, jaeger_source, sampling, tempo_source
 

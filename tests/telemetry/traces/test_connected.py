@@ -8,11 +8,11 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.cli import command_line
-from incident_commander.connections import sources_of
-from incident_commander.domain.settings import read_settings
-from incident_commander.response.observe import observe
+from incident_commander.core.settings import read_settings
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
+from incident_commander.server.cli import command_line
+from incident_commander.server.connections import sources_of
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from ..json_server import JsonServer, json_server

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.analysis.root_cause.traces.request_changes import request_changes
-from incident_commander.domain.telemetry import Window
+from incident_commander.core.telemetry import Window
+from incident_commander.diagnosis.root_cause.traces.request_changes import request_changes
 from incident_commander.telemetry.traces import ServerAt, TracesSource
 from incident_commander.telemetry.traces.access import client_of
 from incident_commander.telemetry.traces.jaeger import JaegerReader

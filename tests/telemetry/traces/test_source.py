@@ -6,9 +6,9 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.analysis.root_cause.traces.request_changes import request_changes
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Incomplete, Span, Window
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Incomplete, Span, Window
+from incident_commander.diagnosis.root_cause.traces.request_changes import request_changes
 from incident_commander.telemetry.traces import ServerAt, TracesSource, jaeger_source, tempo_source
 
 from ..json_server import JsonServer, Reply, Request, json_server

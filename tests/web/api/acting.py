@@ -5,14 +5,14 @@ from datetime import UTC, datetime, timedelta
 
 from pydantic import SecretStr
 
-from incident_commander.access import Attempts, Authenticator, SetToken
-from incident_commander.domain.ballot import Quarantined
-from incident_commander.domain.base import Digest, IncidentId
-from incident_commander.domain.memory import Cause, Correction, Memory, Remembered
-from incident_commander.domain.operator import WORLDS, TrustChange, TrustRow
-from incident_commander.domain.reasoning import Outcome
-from incident_commander.response.memory import Learned
-from incident_commander.response.pending_approval import ArgumentField, PendingApproval
+from incident_commander.core.access import Attempts, Authenticator, SetToken
+from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.diagnosis.memory import Cause, Correction, Memory, Remembered
+from incident_commander.core.fixes.ballot import Quarantined
+from incident_commander.core.fixes.operator import WORLDS, TrustChange, TrustRow
+from incident_commander.core.llm.requests import Outcome
+from incident_commander.incidents.fixing.pending_approval import ArgumentField, PendingApproval
+from incident_commander.incidents.learning.memory import Learned
 
 TOKEN = "the-token-of-these-tests"
 ACTING = {"Authorization": f"Bearer {TOKEN}", "Incident-Commander-Operator": "Ada Lovelace"}

@@ -7,18 +7,18 @@ from pathlib import Path
 
 import httpx
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.api import ApiServices, build_api
-from incident_commander.domain.base import IncidentId, JsonObject, RunId
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.ports import Environment
-from incident_commander.ingest import Intake, SnsTrust
-from incident_commander.store import Database
+from incident_commander.alerts import Intake, SnsTrust
+from incident_commander.core.base import IncidentId, JsonObject, RunId
+from incident_commander.core.incident import Incident
+from incident_commander.core.ports import Environment
+from incident_commander.core.store import Database
+from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.web.api import ApiServices, build_api
+from tests.alerts.sources.sns_sender import SnsSender
+from tests.core.store.databases import opened
 
-from ..ingest.sns_sender import SnsSender
-from ..store.databases import opened
 from .acting import authenticator
 from .operations import MockedOperations
 

@@ -5,7 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from ..store.databases import opened
+from tests.core.store.databases import opened
+
 from .operations import MockedOperations
 from .served import Served, api_over, client_of
 

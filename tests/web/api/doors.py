@@ -11,7 +11,8 @@ from pathlib import Path
 from fastapi import FastAPI
 from starlette.types import Receive, Scope, Send
 
-from ..store.databases import opened
+from tests.core.store.databases import opened
+
 from .acting import patient_authenticator
 from .operations import MockedOperations
 from .served import api_over

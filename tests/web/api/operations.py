@@ -4,26 +4,26 @@ import asyncio
 from typing import get_type_hints
 from unittest.mock import AsyncMock, Mock
 
-from incident_commander.domain.base import IncidentId, RunId
-from incident_commander.domain.health import HealthRow
-from incident_commander.domain.labels import LocalWeights
-from incident_commander.domain.memory import Cause, Memory
-from incident_commander.domain.operator import KillSwitch
-from incident_commander.domain.ports import UnknownPracticeRun
-from incident_commander.domain.practice import ApproverKind, PracticeRun
-from incident_commander.domain.risk import RiskScore
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.replay.run_report import RunReport
-from incident_commander.response.ledger_verifier import LedgerVerifier
-from incident_commander.response.people.assignees import Assignees
-from incident_commander.response.workers import Timed, Workers
-from incident_commander.risks.service import UnknownRisk
-from incident_commander.sandbox.scenarios import scenario_named
-from incident_commander.store import Database, UnknownIncident
-from incident_commander.views.operations import Operations
-from incident_commander.views.usage import IncidentUsage
+from incident_commander.core.base import IncidentId, RunId
+from incident_commander.core.diagnosis.labels import LocalWeights
+from incident_commander.core.diagnosis.memory import Cause, Memory
+from incident_commander.core.diagnosis.risk import RiskScore
+from incident_commander.core.fixes.operator import KillSwitch
+from incident_commander.core.health import HealthRow
+from incident_commander.core.ports import UnknownPracticeRun
+from incident_commander.core.practice import ApproverKind, PracticeRun
+from incident_commander.core.store import Database, UnknownIncident
+from incident_commander.demo.replay.run_report import RunReport
+from incident_commander.demo.simulator.scenarios import scenario_named
+from incident_commander.incidents.ledger_verifier import LedgerVerifier
+from incident_commander.incidents.people.assignees import Assignees
+from incident_commander.incidents.risks.service import UnknownRisk
+from incident_commander.incidents.workers import Timed, Workers
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.web.views.operations import Operations
+from incident_commander.web.views.usage import IncidentUsage
+from tests.alerts.worlds import NOON
 
-from ..ingest.worlds import NOON
 from .acting import asked, learned, memory, quarantined, trusted
 from .used import asked_for, reported
 

@@ -7,13 +7,13 @@ from pathlib import Path
 import httpx
 from fastapi import FastAPI
 
-from incident_commander.access import Authenticator
-from incident_commander.api import ApiServices, SlackApp, build_api
-from incident_commander.domain.base import IncidentId, JsonObject
-from incident_commander.ingest import Intake
-from incident_commander.store import Database
+from incident_commander.alerts import Intake
+from incident_commander.core.access import Authenticator
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.store import Database
+from incident_commander.web.api import ApiServices, SlackApp, build_api
+from tests.alerts.worlds import Worlds
 
-from ..ingest.worlds import Worlds
 from .acting import authenticator
 from .operations import MockedOperations
 

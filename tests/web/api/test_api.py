@@ -12,16 +12,16 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from pydantic import JsonValue
 
-from incident_commander.consensus.certificate_file import CertificateFile
-from incident_commander.consensus.examination import examine
-from incident_commander.consensus.rule import rule
-from incident_commander.consensus.tally import tally
-from incident_commander.domain.ballot import VOTERS
-from incident_commander.domain.base import JsonObject
-from incident_commander.ingest import MAX_BODY_BYTES
+from incident_commander.alerts import MAX_BODY_BYTES
+from incident_commander.core.base import JsonObject
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.fixes.consensus.certificate_file import CertificateFile
+from incident_commander.fixes.consensus.examination import examine
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.tally import tally
+from tests.core.store.databases import opened, tamper
+from tests.fixes.consensus.ballot_box import KEYS, NOW, RIGHT, ballot, poll, sent, signed
 
-from ..consensus.ballot_box import KEYS, NOW, RIGHT, ballot, poll, sent, signed
-from ..store.databases import opened, tamper
 from .operations import MockedOperations
 from .served import CHECKOUT, Served, api_over, assert_refused, webhook
 

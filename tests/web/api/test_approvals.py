@@ -6,9 +6,9 @@ from unittest.mock import ANY, call
 import pytest
 from pydantic import JsonValue
 
-from incident_commander.actions.catalogue import OutOfBounds
-from incident_commander.response.approvals import NotAwaiting, NotPermitted
-from incident_commander.store import UnknownIncident
+from incident_commander.core.store import UnknownIncident
+from incident_commander.fixes.catalogue import OutOfBounds
+from incident_commander.incidents.fixing.approvals import NotAwaiting, NotPermitted
 
 from .acting import ACTING, PLAN, asked
 from .served import Served, assert_refused

@@ -6,10 +6,10 @@ from unittest.mock import call
 import pytest
 from pydantic import JsonValue
 
-from incident_commander.actions.trust import BeyondTrust
-from incident_commander.response.quarantine import NotQuarantined
-from incident_commander.response.trust import NotAdvised
-from incident_commander.store import UnknownIncident
+from incident_commander.core.store import UnknownIncident
+from incident_commander.fixes.policy.trust import BeyondTrust
+from incident_commander.incidents.fixing.trust import NotAdvised
+from incident_commander.incidents.voting.quarantine import NotQuarantined
 
 from .acting import ACTING, quarantined, trusted
 from .served import Served, assert_refused

@@ -5,12 +5,12 @@ from datetime import UTC, datetime
 import pytest
 
 from incident_commander.telemetry.unconfigured import NoTelemetry
-from incident_commander.ui.ops.commands import carry_out
-from incident_commander.views.pages.declaring import known_services, preview
+from incident_commander.web.ui.ops.incident.commands import carry_out
+from incident_commander.web.views.pages.declaring import known_services, preview
+from tests.alerts.worlds import FixedTopology
+from tests.core.access.team import URL, team_in
+from tests.loopback.slack import SIGNING_SECRET, signed_command
 
-from ..access.team import URL, team_in
-from ..ingest.worlds import FixedTopology
-from ..loopback.slack import SIGNING_SECRET, signed_command
 from .served import assert_refused, webhook
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")

@@ -5,7 +5,7 @@ import json
 import pytest
 from starlette.responses import JSONResponse
 
-from incident_commander.api.mcp.route import _as_json_rpc
+from incident_commander.web.api.mcp.route import _as_json_rpc
 
 
 @pytest.mark.parametrize(

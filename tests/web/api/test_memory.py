@@ -6,8 +6,8 @@ from unittest.mock import call
 import pytest
 from pydantic import JsonValue
 
-from incident_commander.domain.memory import Cause
-from incident_commander.response.memory import NotRemembered
+from incident_commander.core.diagnosis.memory import Cause
+from incident_commander.incidents.learning.memory import NotRemembered
 
 from .acting import ACTING, learned, memory
 from .served import Served, assert_refused

@@ -1,6 +1,6 @@
 """The OpenAPI document can be used by the tools that generate clients."""
 
-from ..access.team import team_in
+from tests.core.access.team import team_in
 
 
 def references_in(part):

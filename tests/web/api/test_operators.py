@@ -9,11 +9,11 @@ import httpx
 import pytest
 from fastapi import FastAPI
 
-from incident_commander import api
-from incident_commander.access import Attempts, Authenticator, KeptToken
-from incident_commander.access.attempts import CLIENT_BURST
+from incident_commander.core.access import Attempts, Authenticator, KeptToken
+from incident_commander.core.access.attempts import CLIENT_BURST
+from incident_commander.web import api
+from tests.core.store.databases import opened
 
-from ..store.databases import opened
 from .acting import ACTING, patient_authenticator
 from .operations import MockedOperations
 from .served import Served, api_over, assert_refused, client_of

@@ -1,6 +1,7 @@
 """Changes to the grouping over HTTP, in the operator's name."""
 
-from ..ingest.intake_bench import Labels
+from tests.alerts.intake_bench import Labels
+
 from .acting import ACTING
 from .served import Served, assert_refused, webhook
 

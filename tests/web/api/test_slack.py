@@ -10,16 +10,16 @@ import httpx
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.access.slack_signature import SlackSignatures
-from incident_commander.api import SlackApp
-from incident_commander.domain.base import JsonObject
-from incident_commander.paging.channels import SlackOverHttps
-from incident_commander.response.approvals import NotAwaiting
-from incident_commander.response.slack.message import question
-from incident_commander.store import UnknownIncident
+from incident_commander.core.access.slack_signature import SlackSignatures
+from incident_commander.core.base import JsonObject
+from incident_commander.core.store import UnknownIncident
+from incident_commander.incidents.fixing.approvals import NotAwaiting
+from incident_commander.incidents.slack.message import question
+from incident_commander.oncall.channels import SlackOverHttps
+from incident_commander.web.api import SlackApp
+from tests.core.store.databases import opened
+from tests.loopback.slack import SIGNING_SECRET, LoopbackSlack, signed, slack
 
-from ..loopback.slack import SIGNING_SECRET, LoopbackSlack, signed, slack
-from ..store.databases import opened
 from .acting import PLAN, asked
 from .operations import MockedOperations
 from .served import api_over, assert_refused, client_of

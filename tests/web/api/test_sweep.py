@@ -12,13 +12,13 @@ from hypothesis import strategies as st
 from schemathesis.checks import CheckFunction
 from schemathesis.specs.openapi.checks import negative_data_rejection, positive_data_acceptance
 
-from incident_commander.store import Database
+from incident_commander.core.store import Database
 from tests import http_client
-from tests.api.acting import ACTING
-from tests.api.operations import MockedOperations
-from tests.api.served import api_over
 from tests.forked import ForkedGroup
 from tests.running import free_port
+from tests.web.api.acting import ACTING
+from tests.web.api.operations import MockedOperations
+from tests.web.api.served import api_over
 
 EXAMPLES = 10
 MANY_EXAMPLES = 1_000
@@ -42,7 +42,7 @@ def url(processes: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[s
     command: list[str | Path] = [
         "granian",
         *("--interface", "asgi", "--host", "127.0.0.1", "--port", str(port), "--log-level", "warning"),
-        "tests.api.doors:application",
+        "tests.web.api.doors:application",
     ]
     env = {**os.environ, "IC_DATA_DIR": str(folder / "data")}
     with ForkedGroup(command, log=folder / "log", env=env) as group:

@@ -2,9 +2,9 @@
 
 import pytest
 
-from incident_commander.domain.base import IncidentId
+from incident_commander.core.base import IncidentId
+from tests.core.store.databases import incident
 
-from ..store.databases import incident
 from .acting import ACTING
 from .served import Served, assert_refused
 

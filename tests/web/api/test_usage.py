@@ -2,8 +2,8 @@
 
 from decimal import Decimal
 
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.usage import Cost
+from incident_commander.core.base import IncidentId
+from incident_commander.core.llm.usage import Cost
 
 from .served import Served, assert_refused
 from .used import asked_for, reported

@@ -3,11 +3,11 @@
 from datetime import UTC, datetime
 from decimal import Decimal
 
-from incident_commander.business.usage import Call, usage_figures
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.usage import Cost, Usage
-from incident_commander.views.usage import BudgetState, IncidentUsage, UsageReport
+from incident_commander.core.base import IncidentId
+from incident_commander.core.llm.usage import Cost, Usage
+from incident_commander.core.provenance import Provenance
+from incident_commander.incidents.impact.usage import Call, usage_figures
+from incident_commander.web.views.usage import BudgetState, IncidentUsage, UsageReport
 
 AT = datetime(2026, 1, 31, 12, tzinfo=UTC)
 LISTED = Cost(usd=Decimal("0.00035"), price="listed", basis="genai-prices 0.2.3")

@@ -6,8 +6,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from ..http_server import QuietHandler, http_server
-from ..loopback.receiver import receiving
+from tests.http_server import QuietHandler, http_server
+from tests.loopback.receiver import receiving
 
 
 @pytest.fixture

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from incident_commander.domain.telemetry import Inference, Machine, Service, Topology
+from incident_commander.core.telemetry import Inference, Machine, Service, Topology
 from incident_commander.telemetry.source import SourceState
 
 _ALIASES = ("shop.example.com", "10.0.0.7:8000")

@@ -7,20 +7,19 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.cli import command_line
-from incident_commander.domain.message_text import MessageText
-from incident_commander.domain.settings import Settings
-from incident_commander.onboarding import model_terms as terms
-from incident_commander.onboarding.entries import NotSaved
-from incident_commander.onboarding.live_model import LiveModel
-from incident_commander.onboarding.model_entry import ModelForm, model_entry
-from incident_commander.onboarding.saved import Saved, SavedModel, load_saved
-from incident_commander.views.setup import setup_view
-
-from ..access.team import team_in
-from ..reasoning.endpoints import turn
-from ..reasoning.model_server import MODEL, HttpError, model_server
-from ..reasoning.scripted import answer, reading_the_changes, undecided
+from incident_commander.core.oncall.message_text import MessageText
+from incident_commander.core.settings import Settings
+from incident_commander.server.cli import command_line
+from incident_commander.web.setup import model_terms as terms
+from incident_commander.web.setup.entries import NotSaved
+from incident_commander.web.setup.live_model import LiveModel
+from incident_commander.web.setup.model_entry import ModelForm, model_entry
+from incident_commander.web.setup.saved import Saved, SavedModel, load_saved
+from incident_commander.web.views.setup.checklist import setup_view
+from tests.core.access.team import team_in
+from tests.llm.endpoints import turn
+from tests.llm.model_server import MODEL, HttpError, model_server
+from tests.llm.scripted import answer, reading_the_changes, undecided
 
 KEY = "saved-key-123456"
 
@@ -137,7 +136,7 @@ async def test_the_environment_takes_precedence_even_if_it_says_off(tmp_path):
 
 
 async def test_a_missing_package_is_explained_and_does_not_stop_a_worker(tmp_path, monkeypatch):
-    monkeypatch.setattr("incident_commander.reasoning.endpoints.endpoint.find_spec", lambda name: None)
+    monkeypatch.setattr("incident_commander.llm.endpoints.endpoint.find_spec", lambda name: None)
     async with team_in(tmp_path) as team:
         await team.commander.model.use(Saved(model=SavedModel("openai", "http://gpu/v1", MODEL)))
         view = await setup_view(team.commander.operations)
@@ -158,7 +157,7 @@ async def test_saving_bedrock_switches_its_services_on(tmp_path):
 
 
 def test_the_cost_of_an_incident_comes_from_the_benchmark_and_the_price_list():
-    benchmarks = (Path(__file__).parents[2] / "docs/development/benchmarks.md").read_text()
+    benchmarks = (Path(__file__).parents[3] / "docs/development/benchmarks.md").read_text()
     assert all(f"{tokens:,}" in benchmarks for tokens in (terms.MEDIAN_TOKENS, terms.LARGEST_TOKENS))
     assert f"{terms.MEDIAN_OUTPUT_TOKENS} of them" in benchmarks
     assert "the median investigation costs $0.07" in terms.default_price_text("anthropic", Settings())
@@ -171,7 +170,7 @@ def test_init_connects_a_model_that_doctor_then_uses(tmp_path, monkeypatch):
 
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("IC_DATA_DIR", raising=False)
-    monkeypatch.setattr("incident_commander.cli.init_model.is_interactive", lambda: True)
+    monkeypatch.setattr("incident_commander.server.cli.init_model.is_interactive", lambda: True)
     with model_server(reading_the_changes()) as server:
         done = run("init", typed="\n".join(("", "openai", server.url, MODEL, KEY, "y", "", "")))
         tested = run("doctor", "--test-model", "--json")
@@ -206,8 +205,8 @@ def test_record_scenarios_uses_the_saved_model(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("IC_DATA_DIR", raising=False)
     runs = Mock()
-    monkeypatch.setattr("incident_commander.cli.recordings.DemoRuns", runs)
-    monkeypatch.setattr("incident_commander.cli.recordings._record_all", AsyncMock(return_value=[]))
+    monkeypatch.setattr("incident_commander.server.cli.demo.recordings.DemoRuns", runs)
+    monkeypatch.setattr("incident_commander.server.cli.demo.recordings._record_all", AsyncMock(return_value=[]))
     for words in (
         ["init", "--model-provider", "anthropic", "--model-key", KEY, "--no-test"],
         ["record-scenarios", "--with", "model"],

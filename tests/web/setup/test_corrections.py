@@ -5,19 +5,19 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.event import INSTALLATION
-from incident_commander.domain.settings import Settings
-from incident_commander.onboarding.changes import Changes
-from incident_commander.onboarding.corrections import Claim, digest_of, file_of, unconfirmed
-from incident_commander.onboarding.coverage import LatestCoverage, read_coverage
-from incident_commander.onboarding.entries import NotSaved, correction_entry
-from incident_commander.onboarding.live import LiveConnections
-from incident_commander.paging.routes.routing import Routing
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.settings import Settings
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.oncall.routes.routing import Routing
 from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.topology_file import TopologyFile
+from incident_commander.web.setup.changes import Changes
+from incident_commander.web.setup.corrections import Claim, digest_of, file_of, unconfirmed
+from incident_commander.web.setup.coverage import LatestCoverage, read_coverage
+from incident_commander.web.setup.entries import NotSaved, correction_entry
+from incident_commander.web.setup.live import LiveConnections
+from tests.core.store.databases import opened, sqlite_home
 
-from ..store.databases import opened, sqlite_home
 from .discovered import SHOP, Discovered
 
 FILE = (

@@ -5,9 +5,9 @@ import logging
 import pytest
 import yaml
 
-from incident_commander.onboarding import snippets
-from incident_commander.onboarding.entries import NotSaved, channel_entry, prometheus_entry
-from incident_commander.onboarding.snippets import NOTIFICATION_EXAMPLES
+from incident_commander.web.setup import snippets
+from incident_commander.web.setup.entries import NotSaved, channel_entry, prometheus_entry
+from incident_commander.web.setup.snippets import NOTIFICATION_EXAMPLES
 
 
 def test_each_example_is_accepted_and_named_after_its_service():

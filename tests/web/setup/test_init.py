@@ -6,14 +6,14 @@ import json
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.actions.policy_file import load_policy
-from incident_commander.cli import command_line
-from incident_commander.domain.telemetry import Inference, Service, Topology
-from incident_commander.onboarding.starter_files import starter_files
-from incident_commander.paging.matching import RouteCriteria
-from incident_commander.paging.routes.routing_file import load_routing
+from incident_commander.core.telemetry import Inference, Service, Topology
+from incident_commander.fixes.policy.policy_file import load_policy
+from incident_commander.oncall.matching import RouteCriteria
+from incident_commander.oncall.routes.routing_file import load_routing
+from incident_commander.server.cli import command_line
 from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.topology_file import TopologyFile
+from incident_commander.web.setup.starter_files import starter_files
 
 from .discovered import SHOP, Discovered
 
@@ -71,7 +71,7 @@ def test_questions_are_repeated_after_a_failure_and_no_file_is_replaced_unasked(
 @pytest.mark.parametrize(("answer", "said"), [("y", "The services are confirmed."), ("n", "Correct topology.toml")])
 def test_the_graph_is_printed_for_confirmation_and_written_with_its_reasons(run, tmp_path, monkeypatch, answer, said):
     sources = Sources(every=(Discovered(),), topology=(Discovered(),))
-    monkeypatch.setattr("incident_commander.connections.connected_sources", lambda *_: sources)
+    monkeypatch.setattr("incident_commander.server.connections.connected_sources", lambda *_: sources)
     printed = run("init", typed=f"\n\n{answer}\n").stdout
     assert all(each in printed for each in ("Found 4 services", "Calls: db, cache (assumed).", "your policy", said))
     web = json.loads(run("doctor", "--services", "--json").stdout)["services"][-1]

@@ -7,14 +7,14 @@ from types import SimpleNamespace
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.cli import command_line
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Gap, Topology
-from incident_commander.onboarding.checks import discover
-from incident_commander.onboarding.coverage import read_coverage
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Topology
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.server.cli import command_line
 from incident_commander.telemetry.sources import Sources
-from incident_commander.views import setup
+from incident_commander.web.setup.checks import discover
+from incident_commander.web.setup.coverage import read_coverage
+from incident_commander.web.views.setup import checklist as setup
 
 from .discovered import SHOP, Discovered
 
@@ -46,9 +46,9 @@ def run(tmp_path, monkeypatch):
     monkeypatch.delenv("IC_DATA_DIR", raising=False)
 
     def with_source(outcome, *words):
-        monkeypatch.setattr("incident_commander.connections.connected_sources", lambda *_: sources_that(outcome))
+        monkeypatch.setattr("incident_commander.server.connections.connected_sources", lambda *_: sources_that(outcome))
         if outcome == "hangs":
-            monkeypatch.setattr("incident_commander.cli.init.SEARCH_SECONDS", 0.05)
+            monkeypatch.setattr("incident_commander.server.cli.init.SEARCH_SECONDS", 0.05)
         return CliRunner().invoke(command_line([words[0]]), words)
 
     return with_source

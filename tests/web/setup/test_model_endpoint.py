@@ -2,20 +2,19 @@
 
 from unittest.mock import AsyncMock
 
-from incident_commander.cli.checks.ai import ai_rows
-from incident_commander.cli.iam import print_policy
-from incident_commander.domain.reasoning import Asked
-from incident_commander.domain.settings import Settings
-from incident_commander.reasoning.chat import ANSWER, ToolUse
-from incident_commander.reasoning.costs.usage_ledger import UsageLedger
-from incident_commander.views.ai import AiState, ai_view
-from incident_commander.views.dashboard.tiles import AiWork, ai_tiles
-from incident_commander.views.setup import setup_view
-
-from ..access.team import team_in
-from ..reasoning.endpoints import turn
-from ..reasoning.model_server import HttpError, model_server
-from ..reasoning.scripted import reading_the_changes
+from incident_commander.core.llm.requests import Asked
+from incident_commander.core.settings import Settings
+from incident_commander.llm.chat import ANSWER, ToolUse
+from incident_commander.llm.costs.usage_ledger import UsageLedger
+from incident_commander.server.cli.checks.ai import ai_rows
+from incident_commander.server.cli.checks.iam import print_policy
+from incident_commander.web.views.ai import AiState, ai_view
+from incident_commander.web.views.dashboard.tiles import AiWork, ai_tiles
+from incident_commander.web.views.setup.checklist import setup_view
+from tests.core.access.team import team_in
+from tests.llm.endpoints import turn
+from tests.llm.model_server import HttpError, model_server
+from tests.llm.scripted import reading_the_changes
 
 READY = ToolUse(name=ANSWER, input={"ready": True})
 KEY = "own-key-123456"

@@ -4,22 +4,21 @@ import asyncio
 
 import pytest
 
-from incident_commander.agents.postmortem import root_cause
-from incident_commander.business.periods import period_of
-from incident_commander.composition import build
-from incident_commander.domain.event import INSTALLATION
-from incident_commander.domain.settings import Settings
-from incident_commander.onboarding.changes import Changes
-from incident_commander.onboarding.entries import NotSaved
-from incident_commander.onboarding.saved import load_saved
-from incident_commander.onboarding.starter_files import ask_first_policy
-from incident_commander.response.observe import has_telemetry
-from incident_commander.views.findings import gap_rows
-from incident_commander.views.pages.reading import Pages
-from incident_commander.views.setup import setup_view
-
-from ..response.serving import commander, ended, first, handed_over, post
-from ..store.databases import opened, sqlite_home
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.settings import Settings
+from incident_commander.incidents.collecting.observe import has_telemetry
+from incident_commander.incidents.impact.periods import period_of
+from incident_commander.incidents.postmortem import root_cause
+from incident_commander.server.composition import build
+from incident_commander.web.setup.changes import Changes
+from incident_commander.web.setup.entries import NotSaved
+from incident_commander.web.setup.saved import load_saved
+from incident_commander.web.setup.starter_files import ask_first_policy
+from incident_commander.web.views.incident.findings import gap_rows
+from incident_commander.web.views.pages.loading import Pages
+from incident_commander.web.views.setup.checklist import setup_view
+from tests.core.store.databases import opened, sqlite_home
+from tests.incidents.serving import commander, ended, first, handed_over, post
 
 ALERT = {"alertname": "HighErrorRatio", "service": "checkout", "severity": "critical"}
 

@@ -5,10 +5,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from incident_commander.access import Operator
-from incident_commander.access.rights import Rights
-from incident_commander.ui import services
-from incident_commander.ui.operator import CALLER
+from incident_commander.core.access import Operator
+from incident_commander.core.access.rights import Rights
+from incident_commander.web.ui import services
+from incident_commander.web.ui.operator import CALLER
 
 
 @pytest.fixture(autouse=True)

@@ -6,15 +6,15 @@ from unittest.mock import AsyncMock
 
 from pydantic import JsonValue
 
-from incident_commander.domain.ballot import Voter
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.fault import FaultInjection, VoterFault
-from incident_commander.response.faults import FaultChange
-from incident_commander.views.dashboard.cards import agent_cards
-from incident_commander.views.live_vote import LiveVote
-from incident_commander.views.ops import OpsView
-from tests.api.operations import MockedOperations
-from tests.ui import story
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.core.fixes.voter_faults import FaultInjection, VoterFault
+from incident_commander.incidents.voting.faults import FaultChange
+from incident_commander.web.views.dashboard.cards import agent_cards
+from incident_commander.web.views.incident.live_vote import LiveVote
+from incident_commander.web.views.ops import OpsView
+from tests.web.api.operations import MockedOperations
+from tests.web.ui import story
 
 
 class ToldOperations(MockedOperations):

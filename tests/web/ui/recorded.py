@@ -3,14 +3,14 @@
 from functools import cache
 from typing import Literal
 
-from incident_commander.domain.base import JsonObject, RunId
-from incident_commander.domain.event import Event, EventKind
-from incident_commander.domain.findings import Anomaly
-from incident_commander.domain.incident import IncidentStatus
-from incident_commander.domain.practice import Baseline, Course, Courses, Flow, PracticeRun, TrueCause
-from incident_commander.domain.provenance import Provenance
-from incident_commander.replay.recording import AssumedFigure, Recording, load_recording
-from incident_commander.replay.run_report import (
+from incident_commander.core.base import JsonObject, RunId
+from incident_commander.core.diagnosis.findings import Anomaly
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.incident import IncidentStatus
+from incident_commander.core.practice import Baseline, Course, Courses, Flow, PracticeRun, TrueCause
+from incident_commander.core.provenance import Provenance
+from incident_commander.demo.replay.recording import AssumedFigure, Recording, load_recording
+from incident_commander.demo.replay.run_report import (
     CertificateReport,
     ClockReport,
     LedgerState,
@@ -20,7 +20,7 @@ from incident_commander.replay.run_report import (
     RunReport,
 )
 from tests.running import REPOSITORY
-from tests.ui import story
+from tests.web.ui import story
 
 SIMULATED = Provenance(kind="simulated", source="practice company")
 INTERVAL_SECONDS = 15.0

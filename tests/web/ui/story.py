@@ -3,9 +3,11 @@
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 
-from incident_commander.business.usage import Call
-from incident_commander.domain.alert import Alert, AlertSource, AlertStatus
-from incident_commander.domain.ballot import (
+from incident_commander.core.alert import Alert, AlertSource, AlertStatus
+from incident_commander.core.base import Digest, Fingerprint, IncidentId, JsonObject, RunId, ServiceName, Value
+from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, Hypothesis, Prediction, PredictionOutcome
+from incident_commander.core.event import AgentRun, Event, EventKind, Update
+from incident_commander.core.fixes.ballot import (
     AGENTS,
     VOTERS,
     Ballot,
@@ -16,24 +18,22 @@ from incident_commander.domain.ballot import (
     Tally,
     Voter,
 )
-from incident_commander.domain.base import Digest, Fingerprint, IncidentId, JsonObject, RunId, ServiceName, Value
-from incident_commander.domain.event import AgentRun, Event, EventKind, Update
-from incident_commander.domain.findings import Diagnosis, Evidence, Hypothesis, Prediction, PredictionOutcome
-from incident_commander.domain.health import HealthRow
-from incident_commander.domain.incident import Incident, IncidentStatus, Stage
-from incident_commander.domain.plan import Action, Authorisation, Check, CheckOutcome, Plan, Receipt
-from incident_commander.domain.provenance import Figure, Provenance
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import Snapshot
-from incident_commander.reasoning.services import configured
-from incident_commander.views.ai import AiState, ai_view
-from incident_commander.views.board import agent_row, figure_row
-from incident_commander.views.ops import OpsView
-from incident_commander.views.pages.address import TABS
-from incident_commander.views.pages.incident import tab_view, top_view
-from incident_commander.views.pages.incident_data import IncidentData
-from incident_commander.views.results import TrendRow
-from tests.api.used import asked_for, called, reported
+from incident_commander.core.fixes.plan import Action, Authorisation, Check, CheckOutcome, Plan, Receipt
+from incident_commander.core.health import HealthRow
+from incident_commander.core.incident import Incident, IncidentStatus, Stage
+from incident_commander.core.provenance import Figure, Provenance
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Snapshot
+from incident_commander.incidents.impact.usage import Call
+from incident_commander.llm.services import configured
+from incident_commander.web.views.ai import AiState, ai_view
+from incident_commander.web.views.board import agent_row, figure_row
+from incident_commander.web.views.ops import OpsView
+from incident_commander.web.views.pages.address import TABS
+from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.pages.incident.page import tab_view, top_view
+from incident_commander.web.views.results import TrendRow
+from tests.web.api.used import asked_for, called, reported
 
 BEGAN = datetime(2026, 1, 2, 14, 0, tzinfo=UTC)
 ID = IncidentId("inc-1")

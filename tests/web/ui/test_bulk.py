@@ -4,13 +4,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from incident_commander.access import Operator
-from incident_commander.access.rights import Rights
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.paging.silences import moment
-from incident_commander.response.manual import ManualControl, NotPossible
-from incident_commander.ui.ops.bulk.commands import MOST_INCIDENTS, carry_out_all
-from tests.store.databases import alert, incident, opened
+from incident_commander.core.access import Operator
+from incident_commander.core.access.rights import Rights
+from incident_commander.incidents.people.manual import ManualControl, NotPossible
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.silences import moment
+from incident_commander.web.ui.ops.bulk.commands import MOST_INCIDENTS, carry_out_all
+from tests.core.store.databases import alert, incident, opened
 
 SERVICES = {"a": "shop", "b": "shop", "held": "shop", "seen": "mail", "secret": "bank"}
 ADA = Operator("Ada", "", Rights.of(["responder:shop", "viewer:mail"], {}))

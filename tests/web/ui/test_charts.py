@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.ui.components.charts import HEIGHT, WIDTH, ChartView, Series, draw, time_ticks, value_ticks
+from incident_commander.web.ui.components.charts import HEIGHT, WIDTH, ChartView, Series, draw, time_ticks, value_ticks
 
 POINT = re.compile(r"(-?[\d.]+) (-?[\d.]+)")
 

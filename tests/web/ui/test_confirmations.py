@@ -3,14 +3,14 @@
 import pytest
 from reflex.istate.data import RouterData
 
-from incident_commander.access import Operator
-from incident_commander.access.rights import Rights
-from incident_commander.ui import services
-from incident_commander.ui.operator import CALLER, TOAST, OperatorState, act
-from incident_commander.ui.ops.people_state import PeopleState
-from tests.access.team import team_in
-from tests.ui.test_operator import Session
-from tests.ui.test_states import entered
+from incident_commander.core.access import Operator
+from incident_commander.core.access.rights import Rights
+from incident_commander.web.ui import services
+from incident_commander.web.ui.operator import CALLER, TOAST, OperatorState, act
+from incident_commander.web.ui.ops.incident.people_state import PeopleState
+from tests.core.access.team import team_in
+from tests.web.ui.test_operator import Session
+from tests.web.ui.test_states import entered
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 

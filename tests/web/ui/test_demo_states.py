@@ -6,19 +6,19 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.ballot import Voter
-from incident_commander.domain.fault import VoterFault
-from incident_commander.replay.recording import Recording, write_recording
-from incident_commander.ui import following, services, viewers
-from incident_commander.ui.demo import player as player_module
-from incident_commander.ui.demo.player import PlayerState
-from incident_commander.ui.demo.state import DemoState
-from incident_commander.ui.recordings import Recordings
-from incident_commander.views.progress import Progress
-from incident_commander.views.recording.demo_runs import DemoRuns, RunFailed, TooManyRuns
-from incident_commander.views.recording.folder import RecordingsFolder
-from tests.ui.recorded import recording
-from tests.ui.test_states import entered, handler
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.demo.replay.recording import Recording, write_recording
+from incident_commander.web.ui import following, services, viewers
+from incident_commander.web.ui.demo import player as player_module
+from incident_commander.web.ui.demo.player import PlayerState
+from incident_commander.web.ui.demo.state import DemoState
+from incident_commander.web.ui.recordings import Recordings
+from incident_commander.web.views.progress import Progress
+from incident_commander.web.views.recording.demo_runs import DemoRuns, RunFailed, TooManyRuns
+from incident_commander.web.views.recording.folder import RecordingsFolder
+from tests.web.ui.recorded import recording
+from tests.web.ui.test_states import entered, handler
 
 
 class ToldRuns(DemoRuns):

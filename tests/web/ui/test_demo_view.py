@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.texts import wording as text
-from incident_commander.replay.case_results import CaseResult, CaseResults, figures_of
-from incident_commander.replay.recording import Recording
-from incident_commander.ui.demo.assumptions import (
+from incident_commander.core.texts import wording as text
+from incident_commander.demo.replay.case_results import CaseResult, CaseResults, figures_of
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.web.ui.demo.assumptions import (
     NotTaken,
     as_shipped,
     in_force,
@@ -17,11 +17,11 @@ from incident_commander.ui.demo.assumptions import (
     shipped_figures,
     written,
 )
-from incident_commander.ui.demo.frames import Played
-from incident_commander.ui.demo.many_cases import many_cases, standing
-from incident_commander.ui.demo.narration import clock_text, human_side, our_side, predictions
-from incident_commander.ui.demo.view import demo_view, label
-from tests.ui.recorded import FIGURES, FILES, courses, kept, recording
+from incident_commander.web.ui.demo.frames import Played
+from incident_commander.web.ui.demo.many_cases import many_cases, standing
+from incident_commander.web.ui.demo.narration import clock_text, human_side, our_side, predictions
+from incident_commander.web.ui.demo.view import demo_view, label
+from tests.web.ui.recorded import FIGURES, FILES, courses, kept, recording
 
 
 def played(of: Recording, **prices: float) -> Played:

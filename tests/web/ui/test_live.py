@@ -9,13 +9,13 @@ import reflex as rx
 from reflex.utils import format as reflex_format
 from starlette.applications import Starlette
 
-from incident_commander.ui.app import app_of
-from incident_commander.ui.live import BY_ROW, Broadcaster, broadcasting
-from incident_commander.ui.ops.state import LiveState
-from incident_commander.ui.reflex_internals import ReflexSockets, delta
-from incident_commander.views.pages.address import Address
-from tests.ui import story
-from tests.ui.doubles import RecordedSockets, ToldOperations
+from incident_commander.web.ui.app import app_of
+from incident_commander.web.ui.live import BY_ROW, Broadcaster, broadcasting
+from incident_commander.web.ui.ops.state import LiveState
+from incident_commander.web.ui.reflex_internals import ReflexSockets, delta
+from incident_commander.web.views.pages.address import Address
+from tests.web.ui import story
+from tests.web.ui.doubles import RecordedSockets, ToldOperations
 
 LIVE_ROOM = "a room"
 INCIDENT, LIST = Address("incident", story.ID), Address("list")

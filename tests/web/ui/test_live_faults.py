@@ -6,15 +6,15 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.ui import following, services
-from incident_commander.ui.live import Broadcaster
-from incident_commander.ui.operator import SIGN_IN
-from incident_commander.ui.transparency.live_faults_state import LiveFaultsState
-from incident_commander.views.live_vote import LiveVote
-from tests.ui.doubles import RecordedSockets, ToldOperations
-from tests.ui.test_live import until
-from tests.ui.test_operator import sign_in
-from tests.ui.test_states import entered, handler
+from incident_commander.web.ui import following, services
+from incident_commander.web.ui.live import Broadcaster
+from incident_commander.web.ui.operator import SIGN_IN
+from incident_commander.web.ui.transparency.live_faults_state import LiveFaultsState
+from incident_commander.web.views.incident.live_vote import LiveVote
+from tests.web.ui.doubles import RecordedSockets, ToldOperations
+from tests.web.ui.test_live import until
+from tests.web.ui.test_operator import sign_in
+from tests.web.ui.test_states import entered, handler
 
 PAGE = "/transparency?fail=live"
 TOKEN = "a-token-that-a-test-has-set"

@@ -4,10 +4,10 @@ from unittest.mock import call as called
 
 import pytest
 
-from incident_commander.domain.memory import Cause
-from incident_commander.ui.ops.memory_state import MemoryState
-from tests.ui.test_operator import Pages, Session, pages, sign_in
-from tests.ui.test_states import entered
+from incident_commander.core.diagnosis.memory import Cause
+from incident_commander.web.ui.ops.memory_state import MemoryState
+from tests.web.ui.test_operator import Pages, Session, pages, sign_in
+from tests.web.ui.test_states import entered
 
 __all__ = ["pages"]
 

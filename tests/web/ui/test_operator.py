@@ -1,4 +1,4 @@
-"""The controls do their work in the name of the caller. Who may call them is tested in tests/access."""
+"""The controls do their work in the name of the caller. Who may call them is tested in tests/core/access."""
 
 from collections.abc import Iterator
 from unittest.mock import ANY
@@ -6,15 +6,15 @@ from unittest.mock import call as called
 
 import pytest
 
-from incident_commander.access import Operator
-from incident_commander.response.approvals import NotAwaiting
-from incident_commander.ui import app, services
-from incident_commander.ui.live import Broadcaster
-from incident_commander.ui.operator import CALLER, SIGN_IN, OperatorState
-from incident_commander.ui.ops.controls_state import ControlState
-from tests.api.acting import PLAN
-from tests.ui.doubles import RecordedSockets, ToldOperations
-from tests.ui.test_states import entered
+from incident_commander.core.access import Operator
+from incident_commander.incidents.fixing.approvals import NotAwaiting
+from incident_commander.web.ui import app, services
+from incident_commander.web.ui.live import Broadcaster
+from incident_commander.web.ui.operator import CALLER, SIGN_IN, OperatorState
+from incident_commander.web.ui.ops.controls_state import ControlState
+from tests.web.api.acting import PLAN
+from tests.web.ui.doubles import RecordedSockets, ToldOperations
+from tests.web.ui.test_states import entered
 
 assert app, "importing the pages defines every state there is"
 

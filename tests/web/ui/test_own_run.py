@@ -5,20 +5,20 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.ballot import VOTERS, Voter
-from incident_commander.domain.fault import VoterFault
-from incident_commander.replay.recording import Recording
-from incident_commander.ui import following, services
-from incident_commander.ui.recordings import Recordings
-from incident_commander.ui.transparency.address import YOURS
-from incident_commander.ui.transparency.own_run_state import OwnRunState
-from incident_commander.ui.transparency.state import TransparencyState
-from incident_commander.views.progress import Progress
-from incident_commander.views.recording.demo_runs import DemoRuns, RunFailed
-from incident_commander.views.recording.folder import RecordingsFolder
-from incident_commander.views.rounds import RoundView
-from tests.ui.test_states import entered, handler
-from tests.views.recording import recorded
+from incident_commander.core.fixes.ballot import VOTERS, Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.web.ui import following, services
+from incident_commander.web.ui.recordings import Recordings
+from incident_commander.web.ui.transparency.address import YOURS
+from incident_commander.web.ui.transparency.own_run_state import OwnRunState
+from incident_commander.web.ui.transparency.state import TransparencyState
+from incident_commander.web.views.incident.rounds import RoundView
+from incident_commander.web.views.progress import Progress
+from incident_commander.web.views.recording.demo_runs import DemoRuns, RunFailed
+from incident_commander.web.views.recording.folder import RecordingsFolder
+from tests.web.ui.test_states import entered, handler
+from tests.web.views.recording import recorded
 
 Asked = tuple[str, int, dict[Voter, VoterFault]]
 

@@ -1,4 +1,4 @@
-"""Only ui/reflex_internals.py uses Reflex's private API."""
+"""Only web/ui/reflex_internals.py uses Reflex's private API."""
 
 import ast
 import re
@@ -11,7 +11,7 @@ import reflex as rx
 import incident_commander
 
 SOURCE = Path(incident_commander.__file__).parent
-INTERNALS = SOURCE / "ui" / "reflex_internals.py"
+INTERNALS = SOURCE / "web" / "ui" / "reflex_internals.py"
 PUBLIC_MODULES = {"reflex", "reflex.config", "reflex.event", "reflex.plugins", "reflex.vars"}
 UNDOCUMENTED = {"event_namespace", "sio", "get_delta", "get_full_name", "_api"}
 ALSO_OF_NAMED_TUPLES = {"_replace"}
@@ -44,10 +44,10 @@ def test_no_other_file_uses_the_private_api() -> None:
     uses = {
         str(path.relative_to(SOURCE)): found
         for path, source in sources.items()
-        if (path.is_relative_to(SOURCE / "ui") or re.search(r"(import|from) reflex", source))
+        if (path.is_relative_to(SOURCE / "web" / "ui") or re.search(r"(import|from) reflex", source))
         and (found := private_uses(source))
     }
-    assert uses == {}, "Move these uses of Reflex's private API to ui/reflex_internals.py."
+    assert uses == {}, "Move these uses of Reflex's private API to web/ui/reflex_internals.py."
 
 
 @pytest.mark.parametrize(

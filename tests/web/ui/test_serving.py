@@ -7,14 +7,14 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.ui.recordings import Recordings
-from incident_commander.ui.services import NotRunning, recordings, running
-from incident_commander.ui.serving import serving
-from incident_commander.views.operations import Operations
-from incident_commander.views.recording.demo_runs import DemoRuns
-from incident_commander.views.recording.folder import RecordingsFolder
-from tests.api.acting import authenticator
-from tests.ui.doubles import RecordedSockets, ToldOperations
+from incident_commander.web.ui.recordings import Recordings
+from incident_commander.web.ui.services import NotRunning, recordings, running
+from incident_commander.web.ui.serving import serving
+from incident_commander.web.views.operations import Operations
+from incident_commander.web.views.recording.demo_runs import DemoRuns
+from incident_commander.web.views.recording.folder import RecordingsFolder
+from tests.web.api.acting import authenticator
+from tests.web.ui.doubles import RecordedSockets, ToldOperations
 
 
 class ResponseThatFails:

@@ -6,12 +6,12 @@ import subprocess
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.cli import command_line
-from incident_commander.domain.settings import RECORDINGS
-from incident_commander.replay.recording import load_recording
-from incident_commander.ui.demo.slides import FRAMES_A_SECOND, Deck
-from incident_commander.views.reports.typesetting import as_pdf
-from tests.views.reports.test_pdf import text_of
+from incident_commander.core.settings import RECORDINGS
+from incident_commander.demo.replay.recording import load_recording
+from incident_commander.server.cli import command_line
+from incident_commander.web.ui.demo.slides import FRAMES_A_SECOND, Deck
+from incident_commander.web.views.reports.typesetting import as_pdf
+from tests.web.views.reports.test_pdf import text_of
 
 from . import recorded
 

@@ -8,13 +8,13 @@ import pytest
 import reflex as rx
 from reflex.istate.data import RouterData
 
-from incident_commander.domain.health import HealthRow
-from incident_commander.ui import services
-from incident_commander.ui.landing.state import LandingState, summary
-from incident_commander.ui.live import Broadcaster
-from incident_commander.ui.ops.state import LinkState, OpsState, parse_seed
-from tests.store.databases import incident
-from tests.ui.doubles import RecordedSockets, ToldOperations
+from incident_commander.core.health import HealthRow
+from incident_commander.web.ui import services
+from incident_commander.web.ui.landing.state import LandingState, summary
+from incident_commander.web.ui.live import Broadcaster
+from incident_commander.web.ui.ops.state import LinkState, OpsState, parse_seed
+from tests.core.store.databases import incident
+from tests.web.ui.doubles import RecordedSockets, ToldOperations
 
 
 class Running:

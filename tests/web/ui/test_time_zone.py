@@ -7,23 +7,23 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.texts.reader_zone import reader_zone, reading_in
-from incident_commander.paging.schedules.wording import time_text
-from incident_commander.paging.silences import silences
-from incident_commander.ui import services
-from incident_commander.ui.live import Broadcaster
-from incident_commander.ui.on_call.times import in_reader_zone
-from incident_commander.ui.operator import act
-from incident_commander.views.local_times import with_local_times
-from incident_commander.views.pages.address import TABS, Address
-from incident_commander.views.pages.reading import Pages
-from tests.access.team import team_in
+from incident_commander.core.base import utc_now
+from incident_commander.core.texts.reader_zone import reader_zone, reading_in
+from incident_commander.oncall.schedules.wording import time_text
+from incident_commander.oncall.silences import silences
+from incident_commander.web.ui import services
+from incident_commander.web.ui.live import Broadcaster
+from incident_commander.web.ui.on_call.times import in_reader_zone
+from incident_commander.web.ui.operator import act
+from incident_commander.web.views.local_times import with_local_times
+from incident_commander.web.views.pages.address import TABS, Address
+from incident_commander.web.views.pages.loading import Pages
+from tests.core.access.team import team_in
 from tests.running import REPOSITORY
-from tests.ui.doubles import RecordedSockets
-from tests.ui.test_confirmations import run, signed_in
-from tests.ui.test_operator import Session
-from tests.views.pages.test_handling import alert, fire
+from tests.web.ui.doubles import RecordedSockets
+from tests.web.ui.test_confirmations import run, signed_in
+from tests.web.ui.test_operator import Session
+from tests.web.views.pages.test_handling import alert, fire
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 

@@ -8,21 +8,21 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from incident_commander.bench.calibration import Halves, report_of
-from incident_commander.bench.reliability import Stated
-from incident_commander.domain.texts.reader_zone import reading_in
-from incident_commander.replay.recording import RECORDING_FORMAT, write_recording
-from incident_commander.ui import services
-from incident_commander.ui.recordings import Recordings
-from incident_commander.ui.transparency.charts import draw_reliability
-from incident_commander.ui.transparency.state import TransparencyState
-from incident_commander.views.markdown import as_html
-from incident_commander.views.recording.calibration import held_view
-from incident_commander.views.recording.demo_runs import DemoRuns
-from incident_commander.views.recording.folder import RecordingsFolder
-from tests.ui.recorded import recording as quiet_recording
-from tests.ui.test_states import entered, handler
-from tests.views.recording import recorded
+from incident_commander.bench.quality.calibration import Halves, report_of
+from incident_commander.bench.quality.reliability import Stated
+from incident_commander.core.texts.reader_zone import reading_in
+from incident_commander.demo.replay.recording import RECORDING_FORMAT, write_recording
+from incident_commander.web.ui import services
+from incident_commander.web.ui.recordings import Recordings
+from incident_commander.web.ui.transparency.charts import draw_reliability
+from incident_commander.web.ui.transparency.state import TransparencyState
+from incident_commander.web.views.markdown import as_html
+from incident_commander.web.views.recording.calibration import held_view
+from incident_commander.web.views.recording.demo_runs import DemoRuns
+from incident_commander.web.views.recording.folder import RecordingsFolder
+from tests.web.ui.recorded import recording as quiet_recording
+from tests.web.ui.test_states import entered, handler
+from tests.web.views.recording import recorded
 
 RECORDING = recorded.recording()
 

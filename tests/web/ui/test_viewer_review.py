@@ -6,7 +6,7 @@ import logging
 import pytest
 from starlette.requests import HTTPConnection
 
-from incident_commander.ui import gate, reflex_internals, services
+from incident_commander.web.ui import gate, reflex_internals, services
 
 
 async def test_a_page_that_is_still_open_while_the_server_stops_is_not_an_error(monkeypatch, caplog):

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.ballot import Voter
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.fault import VoterFault
-from incident_commander.replay.counterfactuals import (
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.demo.replay.counterfactuals import (
     Counterfactuals,
     Question,
     TooManyAsked,
@@ -17,19 +17,19 @@ from incident_commander.replay.counterfactuals import (
     answer,
     subject_of,
 )
-from incident_commander.replay.rebuilding import Withheld
-from incident_commander.replay.recording import Recording
-from incident_commander.replay.what_if import Replay, WhatIf
-from incident_commander.ui import following, services
-from incident_commander.ui.recordings import Recordings
-from incident_commander.ui.transparency.state import TransparencyState
-from incident_commander.ui.transparency.supposing import NotSupposable, metric_rows, question_of
-from incident_commander.ui.transparency.what_if_state import WhatIfState
-from incident_commander.views.recording.demo_runs import DemoRuns
-from incident_commander.views.recording.folder import RecordingsFolder
+from incident_commander.demo.replay.rebuilding import Withheld
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.demo.replay.what_if import Replay, WhatIf
+from incident_commander.web.ui import following, services
+from incident_commander.web.ui.recordings import Recordings
+from incident_commander.web.ui.transparency.state import TransparencyState
+from incident_commander.web.ui.transparency.supposing import NotSupposable, metric_rows, question_of
+from incident_commander.web.ui.transparency.what_if_state import WhatIfState
+from incident_commander.web.views.recording.demo_runs import DemoRuns
+from incident_commander.web.views.recording.folder import RecordingsFolder
 from tests.running import REPOSITORY
-from tests.ui.recorded import kept
-from tests.ui.test_states import entered, handler
+from tests.web.ui.recorded import kept
+from tests.web.ui.test_states import entered, handler
 
 NAME = "memory_leak-3"
 RECORDING = kept(f"{NAME}.json")

@@ -3,9 +3,9 @@
 from dataclasses import replace
 from unittest.mock import patch
 
-from incident_commander.domain.telemetry import Change, LogRecord
-from incident_commander.reasoning.chat import ANSWER, ToolUse
-from incident_commander.response.stages import Stages
+from incident_commander.core.telemetry import Change, LogRecord
+from incident_commander.incidents.stages import Stages
+from incident_commander.llm.chat import ANSWER, ToolUse
 
 ALERT = "The alert ordersDown on orders is firing"
 LINE = "ledger checksum differs in segment 41"

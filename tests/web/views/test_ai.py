@@ -4,14 +4,14 @@ from decimal import Decimal
 
 import pytest
 
-from incident_commander.business.usage import Call
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.texts.wording import exact_usd
-from incident_commander.domain.usage import FREE, UNPRICED, Cost
-from incident_commander.reasoning.services import configured, load_services
-from incident_commander.views.ai import AiState, AiView, ai_view, budget_view
-from incident_commander.views.usage import BudgetState
-from tests.api.used import called, reported
+from incident_commander.core.llm.usage import FREE, UNPRICED, Cost
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.texts.wording import exact_usd
+from incident_commander.incidents.impact.usage import Call
+from incident_commander.llm.services import configured, load_services
+from incident_commander.web.views.ai import AiState, AiView, ai_view, budget_view
+from incident_commander.web.views.usage import BudgetState
+from tests.web.api.used import called, reported
 
 LOCAL = Provenance(kind="live", source="local")
 SONNET = Cost(usd=Decimal("0.00375"), price="listed", basis="genai-prices 0.2.3")

@@ -5,14 +5,14 @@ from html import unescape
 
 import pytest
 
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import Snapshot
-from incident_commander.views.card.choices import Choice, Offer
-from incident_commander.views.card.content import summary_of_record
-from incident_commander.views.card.html import card_page
-from incident_commander.views.card.trimming import without_raw_labels, without_repeats
-from tests.views.test_known_place import LOCATED, record_of
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Snapshot
+from incident_commander.web.views.card.choices import Choice, Offer
+from incident_commander.web.views.card.content import summary_of_record
+from incident_commander.web.views.card.html import card_page
+from incident_commander.web.views.card.trimming import without_raw_labels, without_repeats
+from tests.web.views.test_known_place import LOCATED, record_of
 
 URL = "https://shop.example/health?deep=1"
 

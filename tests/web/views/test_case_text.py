@@ -6,15 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.agents.diagnosis import DiagnosisFindings
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import Diagnosis, Evidence, Hypothesis, ReviewedChange
-from incident_commander.domain.provenance import Provenance
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, Hypothesis, ReviewedChange
+from incident_commander.core.provenance import Provenance
+from incident_commander.fixes.agents.diagnosis import DiagnosisFindings
 from incident_commander.telemetry.case_folder import read_case
-from incident_commander.views.case_report import DiagnosedCase, diagnose_folder
-from incident_commander.views.case_text import WIDTH, case_text
-
-from ..telemetry.case_folder.cases import given_cases, small_case
+from incident_commander.web.views.terminal.case_report import DiagnosedCase, diagnose_folder
+from incident_commander.web.views.terminal.case_text import WIDTH, case_text
+from tests.telemetry.case_folder.cases import given_cases, small_case
 
 
 @pytest.fixture

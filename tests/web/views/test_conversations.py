@@ -9,17 +9,17 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from incident_commander.access import Operator
-from incident_commander.access.rights import Rights
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.texts.reader_zone import reading_in
-from incident_commander.reasoning.chat import ToolUse
-from incident_commander.reasoning.investigation.answering import _complete_statements
-from incident_commander.response.model_answers import MOST_AT_ONCE
-from incident_commander.views.conversations import Asker, in_reader_zone
-from incident_commander.views.pages.reading import Pages
-from tests.access.team import team_in
-from tests.reasoning.model_server import HttpError, hanging, model_server
+from incident_commander.core.access import Operator
+from incident_commander.core.access.rights import Rights
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts.reader_zone import reading_in
+from incident_commander.incidents.model.answers import MOST_AT_ONCE
+from incident_commander.llm.chat import ToolUse
+from incident_commander.llm.investigation.answering import _complete_statements
+from incident_commander.web.views.incident.conversations import Asker, in_reader_zone
+from incident_commander.web.views.pages.loading import Pages
+from tests.core.access.team import team_in
+from tests.llm.model_server import HttpError, hanging, model_server
 from tests.running import wait_until
 
 from .asking import ALERT, LINE, statements, with_logs

@@ -5,13 +5,13 @@ import json
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.cli import command_line
-from incident_commander.domain.telemetry import Inference, Observations, Service, Topology, Window
-from incident_commander.onboarding.coverage import coverage_of
-from incident_commander.views.coverage import coverage_text
+from incident_commander.core.telemetry import Inference, Observations, Service, Topology, Window
+from incident_commander.server.cli import command_line
+from incident_commander.web.setup.coverage import coverage_of
+from incident_commander.web.views.setup.coverage import coverage_text
+from tests.diagnosis.series import EPOCH, level, series
 
-from ..analysis.series import EPOCH, level, series
-from ..onboarding.discovered import SHOP
+from ..setup.discovered import SHOP
 
 
 def covered(topology, *metrics):

@@ -5,29 +5,29 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.agents.postmortem import postmortem
-from incident_commander.api.mcp.answers import explanation_of
-from incident_commander.domain.event import NewEvent
-from incident_commander.domain.findings import Defect, Diagnosis, Evidence, Hypothesis
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import Gap, Snapshot
-from incident_commander.paging.channels.message import NO_COMMAND
-from incident_commander.paging.incident_text import body_of
-from incident_commander.response.slack.message import escalation
+from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Evidence, Hypothesis
+from incident_commander.core.event import NewEvent
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Gap, Snapshot
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.postmortem import postmortem
+from incident_commander.incidents.slack.message import escalation
+from incident_commander.oncall.channels.message import NO_COMMAND
+from incident_commander.oncall.incident_text import body_of
 from incident_commander.telemetry.unconfigured import live_environment
-from incident_commander.views.dashboard.findings import finding_of
-from incident_commander.views.markdown import as_html
-from incident_commander.views.pages.address import Address
-from incident_commander.views.pages.incident import tab_view, top_view
-from incident_commander.views.pages.incident_data import IncidentData
-from incident_commander.views.pages.incident_row import incident_rows, with_alerts
-from incident_commander.views.pages.questions import search
-from incident_commander.views.pages.reading import Pages
-from incident_commander.views.recording.folder import RecordingsFolder
-from incident_commander.views.reports.public_postmortem import public_postmortem
-from tests.access.team import team_in
-from tests.ui import story
+from incident_commander.web.api.mcp.answers import explanation_of
+from incident_commander.web.views.dashboard.findings import finding_of
+from incident_commander.web.views.markdown import as_html
+from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.pages.incident.page import tab_view, top_view
+from incident_commander.web.views.pages.incident.questions import search
+from incident_commander.web.views.pages.incident_row import incident_rows, with_alerts
+from incident_commander.web.views.pages.loading import Pages
+from incident_commander.web.views.recording.folder import RecordingsFolder
+from incident_commander.web.views.reports.public_postmortem import public_postmortem
+from tests.core.access.team import team_in
+from tests.web.ui import story
 
 SELECTOR = Defect(
     service="cart",

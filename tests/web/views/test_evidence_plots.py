@@ -1,8 +1,8 @@
 """Metric evidence has a small plot, ratios of probabilities are capped, and long documents are folded."""
 
-from incident_commander.views.findings import hypothesis_rows, times_text
-from incident_commander.views.markdown import as_html_around_figure
-from tests.ui.recorded import kept
+from incident_commander.web.views.incident.findings import hypothesis_rows, times_text
+from incident_commander.web.views.markdown import as_html_around_figure
+from tests.web.ui.recorded import kept
 
 
 def test_each_piece_of_metric_evidence_for_the_cause_has_a_plot_of_its_metric():

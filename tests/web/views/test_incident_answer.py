@@ -2,24 +2,24 @@
 
 import pytest
 
-from incident_commander.agents.postmortem import postmortem
-from incident_commander.api.mcp.answers import explanation_of
-from incident_commander.domain.model_investigation import ModelFix
-from incident_commander.domain.model_opinion import opinion_of
-from incident_commander.domain.model_proposals import proposal_of
-from incident_commander.domain.telemetry import Snapshot
-from incident_commander.domain.texts.wording import plan_text
-from incident_commander.views.dashboard.cards import agent_cards
-from incident_commander.views.limited import record_for_messages, record_within
-from incident_commander.views.model.suggestions import suggestions_view
-from incident_commander.views.model.trace import trace_rows
-from incident_commander.views.model_report import model_report, model_text
-from incident_commander.views.pages.incident_data import IncidentData
-from incident_commander.views.pages.now import answers_view
-from incident_commander.views.pages.questions import search
-from incident_commander.views.reports.postmortems import postmortem_of
+from incident_commander.core.llm.investigation import ModelFix
+from incident_commander.core.llm.opinion import opinion_of
+from incident_commander.core.llm.proposals import proposal_of
+from incident_commander.core.telemetry import Snapshot
+from incident_commander.core.texts.wording import plan_text
+from incident_commander.incidents.postmortem import postmortem
+from incident_commander.web.api.mcp.answers import explanation_of
+from incident_commander.web.views.dashboard.cards import agent_cards
+from incident_commander.web.views.limited import record_for_messages, record_within
+from incident_commander.web.views.model.suggestions import suggestions_view
+from incident_commander.web.views.model.trace import trace_rows
+from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.pages.incident.now import answers_view
+from incident_commander.web.views.pages.incident.questions import search
+from incident_commander.web.views.reports.postmortems import postmortem_of
+from incident_commander.web.views.terminal.model_report import model_report, model_text
 from tests.conclusions import COMMAND, QUOTED, SUMMARY, TITLE, WORDS, cause, concluded, has_model_text
-from tests.ui import story
+from tests.web.ui import story
 
 from .test_model_conclusion import CHECKS_DISAGREE, CONFIRMED, model
 from .test_model_investigation import NOW, diagnosis_card, record

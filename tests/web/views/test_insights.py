@@ -2,14 +2,14 @@
 
 import pytest
 
-from incident_commander.domain.event import EventKind
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.reasoning import AiAnswers, Knowledge, Passage
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.usage import FREE, Usage
-from incident_commander.views.insights import InsightsView, insights_view
-from tests.api.used import asked_for, called
-from tests.ui import story
+from incident_commander.core.event import EventKind
+from incident_commander.core.llm.requests import AiAnswers, Knowledge, Passage
+from incident_commander.core.llm.usage import FREE, Usage
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.record import IncidentRecord
+from incident_commander.web.views.incident.insights import InsightsView, insights_view
+from tests.web.api.used import asked_for, called
+from tests.web.ui import story
 
 LOCAL = Provenance(kind="live", source="local")
 AWS = Provenance(kind="live", source="AWS bedrock-agent-runtime")

@@ -4,19 +4,19 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.agents.diagnosis import DiagnosisFindings
-from incident_commander.agents.postmortem import postmortem
-from incident_commander.api.mcp.answers import explanation_of
-from incident_commander.domain.findings import ChangedMetric, Diagnosis, Location
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.texts.diagnosis_texts import changed_values
-from incident_commander.response.authorisation import refusal
-from incident_commander.response.memory import remembered_of
+from incident_commander.core.diagnosis.findings import ChangedMetric, Diagnosis, Location
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts.diagnosis_texts import changed_values
+from incident_commander.fixes.agents.diagnosis import DiagnosisFindings
+from incident_commander.incidents.fixing.authorisation import refusal
+from incident_commander.incidents.learning.memory import remembered_of
+from incident_commander.incidents.postmortem import postmortem
 from incident_commander.telemetry.case_folder import read_case
-from incident_commander.views.case_report import DiagnosedCase
-from incident_commander.views.case_text import case_text
+from incident_commander.web.api.mcp.answers import explanation_of
+from incident_commander.web.views.terminal.case_report import DiagnosedCase
+from incident_commander.web.views.terminal.case_text import case_text
 from tests.telemetry.case_folder.cases import small_case
-from tests.ui import story
+from tests.web.ui import story
 
 FAILING = "tariffs is failing (93% confidence); the reason is not known"
 WAITS = ChangedMetric(

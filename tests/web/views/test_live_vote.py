@@ -1,14 +1,14 @@
 """A real incident's vote is shown with the faults that stood when it was voted, and with no others."""
 
-from incident_commander.consensus.rule import rule
-from incident_commander.domain.ballot import Voter
-from incident_commander.domain.fault import FaultInjection, VoterFault
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.response.faults import FaultChange
-from incident_commander.views.live_vote import LiveVote, live_vote
-from tests.consensus.ballot_box import PLANS
-from tests.ui import story
-from tests.views.test_rounds import Told, voted
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.core.fixes.voter_faults import FaultInjection, VoterFault
+from incident_commander.core.record import IncidentRecord
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.incidents.voting.faults import FaultChange
+from incident_commander.web.views.incident.live_vote import LiveVote, live_vote
+from tests.fixes.consensus.ballot_box import PLANS
+from tests.web.ui import story
+from tests.web.views.test_rounds import Told, voted
 
 PROPOSED: Told = ("plans.proposed", "resolution", {"plans": [story.json(plan) for plan in PLANS]}, 0.0)
 BEGAN: Told = ("stage.started", "response", {"stage": "deliberate", "round": 1}, 1.0)

@@ -5,9 +5,9 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from incident_commander.domain.base import Value
-from incident_commander.domain.texts.reader_zone import reading_in, typed_time, zone_named
-from incident_commander.views.local_times import (
+from incident_commander.core.base import Value
+from incident_commander.core.texts.reader_zone import reading_in, typed_time, zone_named
+from incident_commander.web.views.local_times import (
     Verbatim,
     local_model_text,
     local_text,

@@ -2,21 +2,20 @@
 
 import pytest
 
-from incident_commander.agents.postmortem import postmortem
-from incident_commander.api.mcp.answers import explanation_of
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.model_opinion import opinion_of
-from incident_commander.response.model_follow_up import MOST_UNREQUESTED, is_wanted
-from incident_commander.views.dashboard.cards import agent_cards
-from incident_commander.views.limited import record_within
-from incident_commander.views.model.progress import recent_steps
-from incident_commander.views.model.suggestions import suggestions_view
-from incident_commander.views.model.trace import trace_rows, without_trace
-from incident_commander.views.pages.address import TABS, Address
-from incident_commander.views.pages.reading import Pages
-from incident_commander.views.reports.public_postmortem import public_postmortem
-from incident_commander.views.timeline import timeline_rows
-from tests.access.team import team_in
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.llm.opinion import opinion_of
+from incident_commander.incidents.model.follow_up import MOST_UNREQUESTED, is_wanted
+from incident_commander.incidents.postmortem import postmortem
+from incident_commander.web.api.mcp.answers import explanation_of
+from incident_commander.web.views.dashboard.cards import agent_cards
+from incident_commander.web.views.incident.timeline import timeline_rows
+from incident_commander.web.views.limited import record_within
+from incident_commander.web.views.model.progress import recent_steps
+from incident_commander.web.views.model.suggestions import suggestions_view
+from incident_commander.web.views.model.trace import trace_rows, without_trace
+from incident_commander.web.views.pages.address import TABS, Address
+from incident_commander.web.views.pages.loading import Pages
+from incident_commander.web.views.reports.public_postmortem import public_postmortem
 from tests.conclusions import (
     COMMAND,
     HOST,
@@ -31,7 +30,8 @@ from tests.conclusions import (
     events_of,
     has_model_text,
 )
-from tests.ui import story
+from tests.core.access.team import team_in
+from tests.web.ui import story
 
 from .test_model_investigation import CAUSE, NOW, ROLLBACK, diagnosed, diagnosis_card, investigation, offers, record
 

@@ -6,11 +6,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from incident_commander.agents.postmortem import postmortem
-from incident_commander.api.mcp.answers import explanation_of
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.manual import Order
-from incident_commander.domain.model_investigation import (
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.fixes.manual import Order
+from incident_commander.core.fixes.plan import Action, Receipt
+from incident_commander.core.llm.investigation import (
     INTERRUPTED,
     Citation,
     ModelInvestigation,
@@ -18,27 +17,28 @@ from incident_commander.domain.model_investigation import (
     Step,
     SuggestedCause,
 )
-from incident_commander.domain.plan import Action, Receipt
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.reasoning import AiAnswers, Investigation
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.usage import Cost, Usage
-from incident_commander.paging.incident_text import done_line
-from incident_commander.paging.routes.routing import Routing
-from incident_commander.store.manual_changes import append
-from incident_commander.ui.ops.commands import carry_out
-from incident_commander.views.dashboard.cards import agent_cards
-from incident_commander.views.limited import record_within
-from incident_commander.views.model.progress import INCIDENT_ENDED, SILENT
-from incident_commander.views.model.suggestions import suggestions_view
-from incident_commander.views.model.trace import trace_rows, without_trace
-from incident_commander.views.pages.address import TABS, Address
-from incident_commander.views.pages.reading import Pages
-from incident_commander.views.recording.services import services_view
-from incident_commander.views.timeline import timeline_rows
-from tests.access.team import team_in
-from tests.ui import story
-from tests.ui.recorded import kept
+from incident_commander.core.llm.requests import AiAnswers, Investigation
+from incident_commander.core.llm.usage import Cost, Usage
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store.manual_changes import append
+from incident_commander.incidents.postmortem import postmortem
+from incident_commander.oncall.incident_text import done_line
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.web.api.mcp.answers import explanation_of
+from incident_commander.web.ui.ops.incident.commands import carry_out
+from incident_commander.web.views.dashboard.cards import agent_cards
+from incident_commander.web.views.incident.timeline import timeline_rows
+from incident_commander.web.views.limited import record_within
+from incident_commander.web.views.model.progress import INCIDENT_ENDED, SILENT
+from incident_commander.web.views.model.suggestions import suggestions_view
+from incident_commander.web.views.model.trace import trace_rows, without_trace
+from incident_commander.web.views.pages.address import TABS, Address
+from incident_commander.web.views.pages.loading import Pages
+from incident_commander.web.views.recording.services import services_view
+from tests.core.access.team import team_in
+from tests.web.ui import story
+from tests.web.ui.recorded import kept
 
 NOW = story.at(100)
 SECRET = "card 4111 was declined"

@@ -5,19 +5,19 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.domain.telemetry import Change
-from incident_commander.reasoning.chat import ToolUse
-from incident_commander.reasoning.investigation.aws.tools import AwsCall, CloudWatchQuery
-from incident_commander.reasoning.investigation.overview import overview_of
-from incident_commander.reasoning.investigation.telemetry_tools import READERS, telemetry_tools
-from incident_commander.reasoning.summary.summarising import summarise
-from incident_commander.views.investigate.citations import cited_item, opened_citation
-from incident_commander.views.limited import record_within
-from incident_commander.views.model.steps import TOOL_WORDS
-from incident_commander.views.model.work import model_work
-from tests.agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY
-from tests.reasoning.incident import ALERTING, SEEN, investigated
-from tests.reasoning.scripted import answer
+from incident_commander.core.telemetry import Change
+from incident_commander.incidents.summaries.content.summarising import summarise
+from incident_commander.llm.chat import ToolUse
+from incident_commander.llm.investigation.briefing.overview import overview_of
+from incident_commander.llm.investigation.telemetry_tools import READERS, telemetry_tools
+from incident_commander.platforms.aws.tools.tools import AwsCall, CloudWatchQuery
+from incident_commander.web.views.investigate.citations import cited_item, opened_citation
+from incident_commander.web.views.limited import record_within
+from incident_commander.web.views.model.steps import TOOL_WORDS
+from incident_commander.web.views.model.work import model_work
+from tests.fixes.agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY
+from tests.llm.incident import ALERTING, SEEN, investigated
+from tests.llm.scripted import answer
 
 from .test_model_investigation import NOW, record
 

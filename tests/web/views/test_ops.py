@@ -7,18 +7,18 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.domain.ballot import VOTERS, Rejection
-from incident_commander.domain.base import JsonObject
-from incident_commander.domain.plan import Action, CheckOutcome
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.reasoning import AiAnswers, Analysis, PatternOpinion, SeverityOpinion
-from incident_commander.domain.telemetry import Gap
-from incident_commander.domain.texts import wording as view_text
-from incident_commander.domain.usage import FREE, AiService, Cost, ReasoningTask, Usage
-from incident_commander.views.board import agent_row
-from incident_commander.views.ops import OpsView
-from incident_commander.views.timeline import timeline_row
-from tests.ui import story
+from incident_commander.core.base import JsonObject
+from incident_commander.core.fixes.ballot import VOTERS, Rejection
+from incident_commander.core.fixes.plan import Action, CheckOutcome
+from incident_commander.core.llm.requests import AiAnswers, Analysis, PatternOpinion, SeverityOpinion
+from incident_commander.core.llm.usage import FREE, AiService, Cost, ReasoningTask, Usage
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import Gap
+from incident_commander.core.texts import wording as view_text
+from incident_commander.web.views.board import agent_row
+from incident_commander.web.views.incident.timeline import timeline_row
+from incident_commander.web.views.ops import OpsView
+from tests.web.ui import story
 
 
 def test_a_quiet_installation_shows_figures_health_and_agents_that_have_not_run() -> None:

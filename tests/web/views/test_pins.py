@@ -7,18 +7,18 @@ from zoneinfo import ZoneInfo
 import pytest
 from markdown_it import MarkdownIt
 
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.event import INSTALLATION
-from incident_commander.domain.telemetry import Window
-from incident_commander.domain.telemetry_summary import EventItem, FactItem, LogItem, LogLine, TelemetrySummary
-from incident_commander.domain.texts.reader_zone import reading_in
-from incident_commander.response.people.pins import MAX_PINS
-from incident_commander.response.summaries.storage import store_summary
-from incident_commander.store.manual_changes import NotPossible, append
-from incident_commander.ui.ops.commands import carry_out
-from incident_commander.views.pages.address import TABS, Address
-from incident_commander.views.pages.reading import Pages
-from tests.access.team import team_in
+from incident_commander.core.base import utc_now
+from incident_commander.core.diagnosis.telemetry_summary import EventItem, FactItem, LogItem, LogLine, TelemetrySummary
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.core.telemetry import Window
+from incident_commander.core.texts.reader_zone import reading_in
+from incident_commander.incidents.people.pins import MAX_PINS
+from incident_commander.incidents.summaries.storage import store_summary
+from incident_commander.web.ui.ops.incident.commands import carry_out
+from incident_commander.web.views.pages.address import TABS, Address
+from incident_commander.web.views.pages.loading import Pages
+from tests.core.access.team import team_in
 
 NOW = utc_now()
 HOSTILE = "``` <img src=x> [pay](https://evil.example) **bold** | # heading at 12:00:00 UTC"

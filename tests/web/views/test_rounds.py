@@ -4,19 +4,19 @@ from collections.abc import Mapping
 
 import pytest
 
-from incident_commander.consensus.faults import DESCRIPTIONS, FAULT_KINDS, faulty_submissions, honest_submission
-from incident_commander.consensus.poll import Submission
-from incident_commander.consensus.quarantine import load_rules, quarantines
-from incident_commander.consensus.rule import rule
-from incident_commander.consensus.tally import tally
-from incident_commander.domain.ballot import VOTERS, Round, Voter
-from incident_commander.domain.base import JsonObject, RunId, Value
-from incident_commander.domain.event import Event, EventKind
-from incident_commander.domain.fault import VoterFault
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.views.rounds import FAULT_WORDS, RoundView, round_views
-from tests.consensus.ballot_box import KEYS, NOW, PLANS, RIGHT, WRONG, ballot, poll, signed
-from tests.ui import story
+from incident_commander.core.base import JsonObject, RunId, Value
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.fixes.ballot import VOTERS, Round, Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.record import IncidentRecord
+from incident_commander.fixes.consensus.faults import DESCRIPTIONS, FAULT_KINDS, faulty_submissions, honest_submission
+from incident_commander.fixes.consensus.poll import Submission
+from incident_commander.fixes.consensus.quarantine import load_rules, quarantines
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.tally import tally
+from incident_commander.web.views.incident.rounds import FAULT_WORDS, RoundView, round_views
+from tests.fixes.consensus.ballot_box import KEYS, NOW, PLANS, RIGHT, WRONG, ballot, poll, signed
+from tests.web.ui import story
 
 Told = tuple[EventKind, str, JsonObject, float]
 

@@ -10,12 +10,12 @@ from itertools import count
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.operating.jobs import in_background
-from incident_commander.response.slack.threads import MOST_WAITING, waiting
-from tests.access.team import team_in
+from incident_commander.incidents.slack.threads import MOST_WAITING, waiting
+from incident_commander.server.operating.jobs import in_background
+from tests.core.access.team import team_in
+from tests.llm.model_server import model_server
 from tests.loopback.slack import BOT_TOKEN, CHANNEL, SIGNING_SECRET, mention, signed_event, slack, ts_of
-from tests.paging.test_service import breaks
-from tests.reasoning.model_server import model_server
+from tests.oncall.test_service import breaks
 from tests.running import wait_until
 
 from .asking import ALERT, statements
@@ -26,7 +26,7 @@ _SENT = count()
 
 @pytest.fixture
 def theirs(monkeypatch):
-    monkeypatch.setattr("incident_commander.views.slack_threads.LOOK_SECONDS", 0.01)
+    monkeypatch.setattr("incident_commander.web.views.incident.slack_threads.LOOK_SECONDS", 0.01)
     with slack() as running:
         yield running
 

@@ -4,40 +4,40 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.agents.diagnosis import DiagnosisFindings
-from incident_commander.agents.event_text import event_text
-from incident_commander.agents.plan_reason import plan_reason
-from incident_commander.agents.postmortem import postmortem
-from incident_commander.analysis.meaning.errors import parse_error
-from incident_commander.analysis.meaning.observation_kinds import ObservationKind
-from incident_commander.api.mcp.answers import explanation_of
-from incident_commander.domain.findings import Defect, Diagnosis, Hypothesis
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import Gap, Snapshot
-from incident_commander.domain.texts.missing_data import missing_data
-from incident_commander.domain.texts.titles import capitalised_title, diagnosis_quotations, diagnosis_title
-from incident_commander.paging.incident_text import body_of, cause_line
-from incident_commander.response.memory import remembered_of
-from incident_commander.response.slack.message import escalation
+from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Hypothesis
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Gap, Snapshot
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.titles import capitalised_title, diagnosis_quotations, diagnosis_title
+from incident_commander.diagnosis.meaning.errors import parse_error
+from incident_commander.diagnosis.meaning.observation_kinds import ObservationKind
+from incident_commander.fixes.agents.diagnosis import DiagnosisFindings
+from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.incidents.event_text import event_text
+from incident_commander.incidents.learning.memory import remembered_of
+from incident_commander.incidents.postmortem import postmortem
+from incident_commander.incidents.slack.message import escalation
+from incident_commander.oncall.incident_text import body_of, cause_line
 from incident_commander.telemetry.case_folder import read_case
 from incident_commander.telemetry.log_parsing.stack_traces import cause_first
-from incident_commander.ui.demo import slides
-from incident_commander.views import memory
-from incident_commander.views.case_report import DiagnosedCase
-from incident_commander.views.case_text import case_text
-from incident_commander.views.dashboard import situation
-from incident_commander.views.dashboard.findings import finding_of
-from incident_commander.views.pages import demo
-from incident_commander.views.pages.incident_data import IncidentData
-from incident_commander.views.pages.questions import search
-from incident_commander.views.pages.topology import topology_view
-from incident_commander.views.recording import claims
-from incident_commander.views.recording.picture import causes
-from tests.analysis.observations.test_walk import FAILING, NOW, POOL_FULL, found, logged
+from incident_commander.web.api.mcp.answers import explanation_of
+from incident_commander.web.ui.demo import slides
+from incident_commander.web.views import memory
+from incident_commander.web.views.dashboard import situation
+from incident_commander.web.views.dashboard.findings import finding_of
+from incident_commander.web.views.pages import demo
+from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.pages.incident.questions import search
+from incident_commander.web.views.pages.topology import topology_view
+from incident_commander.web.views.recording import claims
+from incident_commander.web.views.recording.picture import causes
+from incident_commander.web.views.terminal.case_report import DiagnosedCase
+from incident_commander.web.views.terminal.case_text import case_text
+from tests.diagnosis.observations.test_walk import FAILING, NOW, POOL_FULL, found, logged
 from tests.telemetry.case_folder.cases import small_case
-from tests.ui import story
-from tests.views.test_card import card_text
-from tests.views.test_known_place import LOCATED, record_of
+from tests.web.ui import story
+from tests.web.views.test_card import card_text
+from tests.web.views.test_known_place import LOCATED, record_of
 
 READ_ONLY = "mysql is read-only and refuses writes"
 TIMEOUT = Gap(signal="metrics", reason="Prometheus timed out", remedy="check it")

@@ -6,17 +6,17 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.base import IncidentId, RunId
-from incident_commander.domain.usage import FREE, UNPRICED, Cost, Usage
-from incident_commander.reasoning.costs.budget import Limits
-from incident_commander.reasoning.costs.prices import load_prices
-from incident_commander.reasoning.models import load_models
-from incident_commander.store import Database, UnknownIncident
-from incident_commander.views import usage as usage_report
-from incident_commander.views.usage import UsageReports
-from tests.api.used import AT, LISTED, called
-from tests.store.databases import opened
-from tests.ui import story
+from incident_commander.core.base import IncidentId, RunId
+from incident_commander.core.llm.usage import FREE, UNPRICED, Cost, Usage
+from incident_commander.core.store import Database, UnknownIncident
+from incident_commander.llm.costs.budget import Limits
+from incident_commander.llm.costs.prices import load_prices
+from incident_commander.llm.models import load_models
+from incident_commander.web.views import usage as usage_report
+from incident_commander.web.views.usage import UsageReports
+from tests.core.store.databases import opened
+from tests.web.api.used import AT, LISTED, called
+from tests.web.ui import story
 
 LIMITS = Limits(incident_usd=Decimal("0.50"), day_usd=Decimal(10))
 

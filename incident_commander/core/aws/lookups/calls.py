@@ -6,8 +6,8 @@ from typing import Annotated, Literal, Self
 
 from pydantic import Field, StringConstraints, model_validator
 
-from ..base import JsonObject, Value
-from ..files.toml import load_toml
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.files.toml import load_toml
 
 LIST_SUFFIX = "[]"
 

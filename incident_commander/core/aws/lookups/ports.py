@@ -3,8 +3,9 @@
 from dataclasses import dataclass
 from typing import Protocol, runtime_checkable
 
-from ..base import JsonObject
-from ..telemetry import Window
+from incident_commander.core.base import JsonObject
+from incident_commander.core.telemetry import Window
+
 from .results import CloudWatchMetric, Findings
 
 MAX_AWS_CALLS = 30

@@ -7,7 +7,8 @@ from urllib.parse import unquote
 
 from pydantic import JsonValue
 
-from ..base import JsonObject
+from incident_commander.core.base import JsonObject
+
 from .calls import LIST_SUFFIX, ListedCall, listed_calls, service_of
 from .ports import LookupRefused
 

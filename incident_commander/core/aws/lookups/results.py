@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from datetime import datetime
 
-from ..base import JsonObject, UtcDatetime, Value
+from incident_commander.core.base import JsonObject, UtcDatetime, Value
 
 READ_METRICS = "cloudwatch:GetMetricData"
 """The `call` of a request for metrics."""

@@ -5,7 +5,7 @@ from typing import Self
 
 from pydantic import Field, model_validator
 
-from ..domain.base import Value
+from incident_commander.core.base import Value
 
 _ROLE = re.compile(r"arn:[a-z-]+:iam::(\d{12}):role/\S+")
 

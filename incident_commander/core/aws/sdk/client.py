@@ -24,7 +24,8 @@ from botocore.parsers import ResponseParserError  # type: ignore[import-untyped]
 from botocore.session import get_session  # type: ignore[import-untyped]
 from pydantic import BaseModel, ValidationError
 
-from ..domain.base import Value
+from incident_commander.core.base import Value
+
 from .account import Account
 from .answers import AwsResponse, Pascal
 from .errors import Throttled, translate

@@ -6,8 +6,9 @@ from botocore import exceptions  # type: ignore[import-untyped]
 from botocore.parsers import ResponseParserError  # type: ignore[import-untyped]
 from pydantic import BaseModel, Field, ValidationError
 
-from ..domain.ports import RAISE_LIMIT, CallFailed
-from ..domain.texts.messages import first_mistake
+from incident_commander.core.ports import RAISE_LIMIT, CallFailed
+from incident_commander.core.texts.messages import first_mistake
+
 from .answers import MOST_OF_AN_ID
 from .bedrock_refusals import bedrock_remedy
 

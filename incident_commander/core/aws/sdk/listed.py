@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from ..domain.base import ServiceName
+from incident_commander.core.base import ServiceName
 
 
 class Listed(NamedTuple):

@@ -7,9 +7,10 @@ from pydantic import Field
 from sqlalchemy import delete
 from sqlmodel import col, select
 
-from ..domain.base import Digest, UtcDatetime, Value
-from .repository import Repository
-from .tables import AccountRow, CredentialRow
+from incident_commander.core.base import Digest, UtcDatetime, Value
+
+from ..repository import Repository
+from ..tables import AccountRow, CredentialRow
 
 
 class Account(Value):

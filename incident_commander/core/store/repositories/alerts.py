@@ -24,13 +24,14 @@ from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import aliased
 from sqlmodel import col
 
-from ..domain.alert import Alert, AlertSource, AlertStatus
-from ..domain.base import Fingerprint, IncidentId, RunId, ServiceName, UtcDatetime, Value
-from .dialect import insert_all
-from .masked_values import MaskedValues
-from .search import writing as search
-from .sqlite import SCANS
-from .tables import AlertRow, IncidentRow
+from incident_commander.core.alert import Alert, AlertSource, AlertStatus
+from incident_commander.core.base import Fingerprint, IncidentId, RunId, ServiceName, UtcDatetime, Value
+
+from ..dialect import insert_all
+from ..masked_values import MaskedValues
+from ..search import writing as search
+from ..sqlite import SCANS
+from ..tables import AlertRow, IncidentRow
 
 _BATCH = 500
 """The number of fingerprints to read in one query."""

@@ -6,12 +6,13 @@ from typing import NamedTuple, cast
 from sqlalchemy import ColumnElement, case, func, or_, select
 from sqlmodel import col
 
-from ..domain.alert import Severity
-from ..domain.base import IncidentId
-from ..domain.event import EventKind
+from incident_commander.core.alert import Severity
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import EventKind
+
+from ..repository import Repository
+from ..tables import EventRow, IncidentRow
 from .incident_list import NOT_A_FIX
-from .repository import Repository
-from .tables import EventRow, IncidentRow
 
 _IDS_PER_QUERY = 500
 _ID = col(IncidentRow.id)

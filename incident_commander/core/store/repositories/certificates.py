@@ -3,11 +3,12 @@
 from sqlalchemy import select
 from sqlmodel import col
 
-from ..domain.ballot import Certificate
-from ..domain.base import IncidentId
-from ..domain.plan import Plan
-from .repository import Repository
-from .tables import CertificateRow
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.ballot import Certificate
+from incident_commander.core.fixes.plan import Plan
+
+from ..repository import Repository
+from ..tables import CertificateRow
 
 
 class CertificateConflict(Exception):

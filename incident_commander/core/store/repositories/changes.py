@@ -5,11 +5,12 @@ import json
 from sqlalchemy import select
 from sqlmodel import col
 
-from ..domain.base import ServiceName
-from ..domain.change import ReportedChange
-from ..domain.telemetry import Window
-from .repository import Repository
-from .tables import ChangeRow
+from incident_commander.core.base import ServiceName
+from incident_commander.core.change import ReportedChange
+from incident_commander.core.telemetry import Window
+
+from ..repository import Repository
+from ..tables import ChangeRow
 
 
 class Changes(Repository):

@@ -3,9 +3,10 @@
 from sqlalchemy import select
 from sqlmodel import col
 
-from ..domain.execution import Execution
-from .repository import Repository
-from .tables import ExecutionRow
+from incident_commander.core.fixes.execution import Execution
+
+from ..repository import Repository
+from ..tables import ExecutionRow
 
 
 class Executions(Repository):

@@ -9,7 +9,7 @@ from pydantic import TypeAdapter
 from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from .tables import GroupingDecisionRow
+from ..tables import GroupingDecisionRow
 
 Relation = Literal["alarm", "service", "calls", "machine", "surroundings", "time"]
 """The relations between two alerts, closest first. `time` means that they only occurred at about the same time."""

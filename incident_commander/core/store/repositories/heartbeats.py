@@ -8,11 +8,12 @@ from sqlalchemy import delete, func, select
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
-from ..domain.alert import Alert
-from ..domain.base import Fingerprint
-from .masked_values import MaskedValues
-from .repository import Repository
-from .tables import HeartbeatRow
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import Fingerprint
+
+from ..masked_values import MaskedValues
+from ..repository import Repository
+from ..tables import HeartbeatRow
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,13 +21,14 @@ from sqlalchemy import (
     true,
 )
 
-from ..domain.alert import SEVERITIES, URGENT
-from ..domain.base import IncidentId
-from ..domain.incident import FIX_PREFIX, Incident
-from .repository import Repository
-from .search.finding import matching
-from .sqlite import SCANS
-from .tables import IncidentRow
+from incident_commander.core.alert import SEVERITIES, URGENT
+from incident_commander.core.base import IncidentId
+from incident_commander.core.incident import FIX_PREFIX, Incident
+
+from ..repository import Repository
+from ..search.finding import matching
+from ..sqlite import SCANS
+from ..tables import IncidentRow
 
 Group = Literal["needs_you", "taken", "working", "low", "quiet", "over"]
 GROUPS: tuple[Group, ...] = get_args(Group)

@@ -7,18 +7,19 @@ from sqlalchemy import ColumnElement, Select, bindparam, func, select, update
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
-from ..domain.base import IncidentId, RunId
-from ..domain.concealment import conceal_incident
-from ..domain.incident import TEST_SOURCE, Incident, IncidentStatus
-from ..domain.telemetry import Window
-from ..domain.texts.redaction import redact
-from .dialect import insert_all
+from incident_commander.core.base import IncidentId, RunId
+from incident_commander.core.incident import TEST_SOURCE, Incident, IncidentStatus
+from incident_commander.core.privacy.concealment import conceal_incident
+from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.telemetry import Window
+
+from ..dialect import insert_all
+from ..repository import is_for_limited_reader
+from ..search.finding import matching
+from ..search.words import folded
+from ..sqlite import SCANS
+from ..tables import IncidentRow
 from .incident_list import NOT_A_FIX, of_services, scanned, services_column
-from .repository import is_for_limited_reader
-from .search.finding import matching
-from .search.words import folded
-from .sqlite import SCANS
-from .tables import IncidentRow
 
 _TABLE = IncidentRow.metadata.tables["incidents"]
 IS_TEST = _TABLE.c.document.contains(f'"sources":["{TEST_SOURCE}"]', autoescape=True)

@@ -7,13 +7,14 @@ from typing import NamedTuple
 from pydantic_core import from_json
 from sqlalchemy import ColumnElement, Select, bindparam, func, literal, select, union_all
 
-from ..domain.alert import Severity
-from ..domain.base import IncidentId, JsonObject
-from ..domain.event import EventKind
+from incident_commander.core.alert import Severity
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.event import EventKind
+
+from ..repository import Repository
+from ..tables import EventRow, IncidentRow
 from .incident_list import FORMER
 from .incidents import IS_TEST
-from .repository import Repository
-from .tables import EventRow, IncidentRow
 
 
 class Milestone(NamedTuple):

@@ -2,13 +2,14 @@
 
 from collections.abc import Sequence
 
-from ..domain.base import IncidentId
-from ..domain.event import EventKind
-from ..domain.incident import Incident
-from ..domain.model_opinion import ModelOpinion
-from ..domain.record import IncidentRecord
-from ..domain.texts.model_texts import in_our_words
-from . import Unit
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import EventKind
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.opinion import ModelOpinion
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts.model_texts import in_our_words
+
+from .. import Unit
 
 _KINDS: tuple[EventKind, ...] = ("model.finished", "incident.status_changed", "cause.labelled", "label.withdrawn")
 

@@ -6,12 +6,13 @@ from weakref import WeakValueDictionary
 from sqlalchemy import ColumnElement, bindparam, delete, insert, select, update
 from sqlmodel import col
 
-from ..domain.base import IncidentId
-from ..domain.event import INSTALLATION
-from ..domain.notification import Notification, NotifiedState
-from ..domain.texts.redaction import redact_secrets
-from .repository import Repository
-from .tables import OutboxRow
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.oncall.notification import Notification, NotifiedState
+from incident_commander.core.privacy.redaction import redact_secrets
+
+from ..repository import Repository
+from ..tables import OutboxRow
 
 _OUTBOX, _KNOWN = (OutboxRow.metadata.tables[name] for name in ("outbox", "notified"))
 _ADD = insert(_OUTBOX).returning(_OUTBOX.c.id)

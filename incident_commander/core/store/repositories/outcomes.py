@@ -3,10 +3,11 @@
 from sqlalchemy import select
 from sqlmodel import col
 
-from ..domain.base import IncidentId
-from ..domain.reasoning import Outcome
-from .repository import Repository
-from .tables import OutcomeRow
+from incident_commander.core.base import IncidentId
+from incident_commander.core.llm.requests import Outcome
+
+from ..repository import Repository
+from ..tables import OutcomeRow
 
 
 class Outcomes(Repository):

@@ -9,16 +9,17 @@ from pydantic_core import from_json
 from sqlalchemy import ColumnElement, case, func, or_, select, union
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ..domain.alert import Alert, Severity
-from ..domain.base import Fingerprint, IncidentId, JsonObject
-from ..domain.event import EventKind
-from ..domain.incident import Incident
-from ..domain.masking import ORIGINALS, PLACEHOLDER_START
-from ..domain.notification import NotifiedState
+from incident_commander.core.alert import Alert, Severity
+from incident_commander.core.base import Fingerprint, IncidentId, JsonObject
+from incident_commander.core.event import EventKind
+from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.notification import NotifiedState
+from incident_commander.core.privacy.masking import ORIGINALS, PLACEHOLDER_START
+
+from ..masked_values import MaskedValues
+from ..repository import Repository
+from ..tables import EventRow
 from .incident_list import NOT_A_FIX
-from .masked_values import MaskedValues
-from .repository import Repository
-from .tables import EventRow
 
 _EVENT, _INCIDENT, _ALERT, _KNOWN = (
     EventRow.metadata.tables[name].c for name in ("ledger_events", "incidents", "alerts", "notified")

@@ -5,10 +5,11 @@ from datetime import datetime
 from sqlalchemy import or_, select
 from sqlmodel import col
 
-from ..domain.base import IncidentId, RunId
-from ..domain.policy import PastAction
-from .repository import Repository
-from .tables import PassageRow
+from incident_commander.core.base import IncidentId, RunId
+from incident_commander.core.fixes.policy import PastAction
+
+from ..repository import Repository
+from ..tables import PassageRow
 
 
 class Passages(Repository):

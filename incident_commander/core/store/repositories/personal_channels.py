@@ -2,8 +2,8 @@
 
 import json
 
-from .encrypted import EncryptedValues, Unreadable
-from .values import Values
+from ..encrypted import EncryptedValues, Unreadable
+from ..values import Values
 
 _NAME = "saved/personal channels"
 

@@ -6,9 +6,10 @@ are all computed from it. The content therefore reaches only the code that loads
 
 from collections.abc import Collection, Iterable
 
-from ..domain.base import IncidentId, Value
-from ..domain.pins import Pin
-from .database import Unit
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.diagnosis.pins import Pin
+
+from ..database import Unit
 
 
 class _Stored(Value):

@@ -5,12 +5,13 @@ from datetime import datetime
 from sqlalchemy import func, select
 from sqlmodel import col
 
-from ..domain.base import RunId
-from ..domain.plan import Action
-from ..domain.ports import UnknownPracticeRun
-from ..domain.practice import JournalEntry, PracticeRun
-from .repository import Repository
-from .tables import JournalRow, PracticeRunRow
+from incident_commander.core.base import RunId
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.ports import UnknownPracticeRun
+from incident_commander.core.practice import JournalEntry, PracticeRun
+
+from ..repository import Repository
+from ..tables import JournalRow, PracticeRunRow
 
 
 class ActionKeyReused(Exception):

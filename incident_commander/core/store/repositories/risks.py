@@ -5,9 +5,10 @@ from collections.abc import AsyncIterator
 from datetime import datetime
 from typing import Literal
 
-from ..domain.risk import RiskScore, TrackedRisk
-from ..domain.time_slices import PAUSE_SECONDS, in_slices
-from .values import Values
+from incident_commander.core.diagnosis.risk import RiskScore, TrackedRisk
+from incident_commander.core.utilities.time_slices import PAUSE_SECONDS, in_slices
+
+from ..values import Values
 
 Outcome = Literal["prevented", "came_true", "false_warning"]
 """How a forecast counts. `came_true` and `false_warning` are for forecasts that nobody acted on."""

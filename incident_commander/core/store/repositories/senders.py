@@ -8,8 +8,8 @@ from sqlalchemy import bindparam, select, update
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
-from .dialect import insert_all
-from .tables import SenderRow, SenderValueRow
+from ..dialect import insert_all
+from ..tables import SenderRow, SenderValueRow
 
 _VALUES = SenderValueRow.metadata.tables["sender_values"]
 _OF_SENDER = select(_VALUES.c.value, _VALUES.c.incidents).where(

@@ -15,12 +15,13 @@ from sqlalchemy import and_, bindparam, delete, or_, select, update
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
-from ..domain.base import IncidentId, RunId
-from ..domain.incident import Incident
+from incident_commander.core.base import IncidentId, RunId
+from incident_commander.core.incident import Incident
+
+from ..dialect import insert_all
+from ..tables import AlertRow, IncidentRow, IncidentTieRow
 from .alerts import TAKES_ALERTS
-from .dialect import insert_all
 from .incidents import Incidents
-from .tables import AlertRow, IncidentRow, IncidentTieRow
 
 T = TypeVar("T")
 

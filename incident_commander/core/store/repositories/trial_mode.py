@@ -5,8 +5,9 @@ from datetime import datetime
 
 from pydantic import ValidationError
 
-from ..domain.trial_mode import TrialMode
-from . import Unit
+from incident_commander.core.oncall.trial_mode import TrialMode
+
+from .. import Unit
 
 _NAME = "trial-mode"
 

@@ -7,10 +7,11 @@ from decimal import Decimal
 from sqlalchemy import func, select
 from sqlmodel import col
 
-from ..domain.base import IncidentId
-from ..domain.usage import Usage
-from .repository import Repository
-from .tables import IncidentRow, UsageRow
+from incident_commander.core.base import IncidentId
+from incident_commander.core.llm.usage import Usage
+
+from ..repository import Repository
+from ..tables import IncidentRow, UsageRow
 
 _PICO = Decimal(10) ** 12
 

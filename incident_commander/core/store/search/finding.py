@@ -20,9 +20,10 @@ from sqlalchemy import (
 )
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ...domain.alert import Alert
-from ...domain.base import IncidentId
-from ...domain.texts.redaction import redact_secrets
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import IncidentId
+from incident_commander.core.privacy.redaction import redact_secrets
+
 from ..masked_values import MaskedValues
 from ..repository import Repository
 from ..sqlite import SCANS

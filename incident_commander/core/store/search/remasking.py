@@ -3,11 +3,12 @@
 from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ...domain.base import Fingerprint, IncidentId
-from ...domain.texts.redaction import redact, redact_secrets
-from ..alerts import Alerts
-from ..incidents import Incidents
+from incident_commander.core.base import Fingerprint, IncidentId
+from incident_commander.core.privacy.redaction import redact, redact_secrets
+
 from ..masked_values import MaskedValues
+from ..repositories.alerts import Alerts
+from ..repositories.incidents import Incidents
 from .finding import read_note
 from .index import TEXTS
 from .writing import NOTE, replace_note

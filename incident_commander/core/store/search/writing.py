@@ -6,9 +6,10 @@ from operator import attrgetter
 from sqlalchemy import bindparam, update
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ...domain.alert import Alert
-from ...domain.base import Fingerprint, IncidentId
-from ...domain.event import Event
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import Fingerprint, IncidentId
+from incident_commander.core.event import Event
+
 from ..dialect import insert_all
 from .index import TEXTS
 from .indexed_words import IndexedWords

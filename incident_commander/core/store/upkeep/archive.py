@@ -6,8 +6,9 @@ from io import BufferedIOBase
 
 from sqlalchemy import ColumnElement, Table, delete, exists, or_, select
 
-from ...domain.base import Digest, IncidentId
-from ...domain.event import EventKind
+from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.event import EventKind
+
 from ..chain import Gap
 from ..dialect import allow_deletes, snapshot
 from ..masked_values import PREFIX as MASKED_VALUES

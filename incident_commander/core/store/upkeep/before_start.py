@@ -8,7 +8,8 @@ from sqlalchemy import Connection, inspect, literal, select
 from sqlalchemy.exc import DatabaseError
 from sqlmodel import col
 
-from ...domain.base import JsonObject
+from incident_commander.core.base import JsonObject
+
 from ..dialect import snapshot, unusable
 from ..tables import IncidentRow, ValueRow
 from ..url import sqlite_file

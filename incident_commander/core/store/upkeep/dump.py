@@ -8,7 +8,8 @@ from typing import IO
 
 from sqlalchemy import Connection, MetaData, Table, func, inspect, select, text
 
-from ...domain.base import Value
+from incident_commander.core.base import Value
+
 from ..dialect import migration_engine, snapshot
 from ..migrations import migrate_within
 from ..search.index import is_part_of_index

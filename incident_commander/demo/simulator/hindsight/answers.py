@@ -16,17 +16,18 @@ from typing import TypeVar, get_args
 import numpy as np
 import numpy.typing as npt
 
-from ..domain.base import ServiceName
-from ..domain.plan import Action, ActionName
-from ..domain.practice import TrueCause
-from ..domain.telemetry import FloatArray
-from .alarms import Alarms
-from .assumptions import Assumptions, load_assumptions
-from .remedies import Impossible
-from .scenarios import Episode, draw, scenario_named
-from .state import TICK_SECONDS, State
-from .topology import Company, load_company
-from .world import DAY_SECONDS, World
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.core.practice import TrueCause
+from incident_commander.core.telemetry import FloatArray
+
+from ..alarms import Alarms
+from ..assumptions import Assumptions, load_assumptions
+from ..remedies import Impossible
+from ..scenarios import Episode, draw, scenario_named
+from ..state import TICK_SECONDS, State
+from ..topology import Company, load_company
+from ..world import DAY_SECONDS, World
 
 T = TypeVar("T")
 Work = Generator[None, None, T]

@@ -13,10 +13,11 @@ from pathlib import Path
 import numpy as np
 from pydantic import ValidationError
 
-from ..domain.settings import PACKAGE
-from .assumptions import Assumptions
-from .hindsight import Hindsight, hindsight_of
-from .topology import Company
+from incident_commander.core.settings import PACKAGE
+
+from ..assumptions import Assumptions
+from ..topology import Company
+from .results import Hindsight, hindsight_of
 
 log = logging.getLogger(__name__)
 

@@ -9,10 +9,16 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Literal
 
-from ..domain.findings import Prediction
-from ..domain.plan import Action
-from ..domain.practice import Baseline, Flow, Handover, TrueCause
-from ..domain.practice import Course as ShownCourse
+from incident_commander.core.diagnosis.findings import Prediction
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.practice import Baseline, Flow, Handover, TrueCause
+from incident_commander.core.practice import Course as ShownCourse
+
+from ..assumptions import Assumed, Assumptions, assumed, load_assumptions
+from ..remedies import Impossible, Received
+from ..scenarios import draw, scenario_named
+from ..topology import Company, load_company
+from ..world import DAY_SECONDS
 from .answers import (
     HORIZON_SECONDS,
     QUIET_AT_THE_END_SECONDS,
@@ -22,11 +28,6 @@ from .answers import (
     mended_from,
     up_to_decision,
 )
-from .assumptions import Assumed, Assumptions, assumed, load_assumptions
-from .remedies import Impossible, Received
-from .scenarios import draw, scenario_named
-from .topology import Company, load_company
-from .world import DAY_SECONDS
 
 _DIGITS = 6
 

@@ -2,13 +2,14 @@
 
 from datetime import datetime
 
-from ..domain.provenance import Provenance
-from ..domain.telemetry import LogRecord, Observations, Span, Window
-from .alarm_signals import alarm_signal
-from .alarms import Alarms
-from .signals.logs import lines
-from .signals.traces import spans
-from .world import World
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.telemetry import LogRecord, Observations, Span, Window
+
+from ..alarm_signals import alarm_signal
+from ..alarms import Alarms
+from ..signals.logs import lines
+from ..signals.traces import spans
+from ..world import World
 
 SIMULATED = Provenance(kind="simulated", source="practice company")
 

@@ -2,14 +2,15 @@
 
 from collections.abc import Sequence
 
-from ..domain.base import UtcDatetime, Value
-from ..domain.findings import Prediction
-from ..domain.practice import Baseline, Course, Courses, TrueCause
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.diagnosis.findings import Prediction
+from incident_commander.core.practice import Baseline, Course, Courses, TrueCause
+
+from ..assumptions import Assumptions
+from ..remedies import Received
+from ..topology import Company
 from .answers import answer, finish
-from .assumptions import Assumptions
 from .courses import Escalation, fared, untouched, untouched_crosses
-from .remedies import Received
-from .topology import Company
 
 
 class Hindsight(Value):

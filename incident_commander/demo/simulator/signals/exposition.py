@@ -4,8 +4,9 @@ from collections.abc import Mapping
 
 from prometheus_client import CollectorRegistry, Gauge, generate_latest
 
-from ...domain.alert import PRACTICE_RUN_LABEL
-from ...domain.base import RunId
+from incident_commander.core.alert import PRACTICE_RUN_LABEL
+from incident_commander.core.base import RunId
+
 from ..archive import COLUMN, COLUMNS, Archive
 
 

@@ -5,7 +5,8 @@ from datetime import timedelta
 
 import numpy as np
 
-from ...domain.telemetry import LogRecord, Window
+from incident_commander.core.telemetry import LogRecord, Window
+
 from ..archive import Archive
 from ..load import stream
 from .service_log import ServiceLog

@@ -2,7 +2,8 @@
 
 import numpy as np
 
-from ...domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+
 from ..archive import COLUMN, WIDTH
 from ..state import Influence, State
 from ..topology import Company

@@ -6,7 +6,8 @@ from datetime import datetime, timedelta
 
 import numpy as np
 
-from ...domain.telemetry import Span, Window
+from incident_commander.core.telemetry import Span, Window
+
 from ..archive import COLUMN, Archive
 from ..load import stream
 

@@ -8,7 +8,8 @@ from collections import deque
 
 import numpy as np
 
-from ....domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+
 from ..screening import MAX_VALUE, THRESHOLD, compare
 
 ALARM_SCORE = 0.5

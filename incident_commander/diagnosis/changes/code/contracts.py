@@ -4,10 +4,11 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from ..vocabulary import word_set
-from .diffs import emits_telemetry, quoted_line
-from .effect_kinds import Effect
-from .settings import words_of
+from incident_commander.diagnosis.vocabulary import word_set
+
+from ..diffs import emits_telemetry, quoted_line
+from ..effect_kinds import Effect
+from ..settings import words_of
 
 BROKEN_CONTRACT_WEIGHT = 0.8
 """The weight of a removed name or a changed type. It is below 1, because no other program may have relied on it."""

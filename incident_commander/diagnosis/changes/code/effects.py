@@ -7,13 +7,13 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from .code_contracts import contract_effects
-from .code_features import features
-from .code_growth import calls_in_loop, unbounded_growth
-from .code_logic import SIGNATURE, logic_effect, rare_names
-from .diffs import Hunk, changed_lines, normalised, quoted_line, unmatched
-from .effect_kinds import Effect, EffectKind
-from .settings import SETTINGS_FILE, settings_in
+from ..diffs import Hunk, changed_lines, normalised, quoted_line, unmatched
+from ..effect_kinds import Effect, EffectKind
+from ..settings import SETTINGS_FILE, settings_in
+from .contracts import contract_effects
+from .features import features
+from .growth import calls_in_loop, unbounded_growth
+from .logic import SIGNATURE, logic_effect, rare_names
 
 
 class _FeatureRule(NamedTuple):

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from pydantic import Field, TypeAdapter
 
-from ...domain.base import Value
-from ...domain.files.toml import read_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import read_toml
 
 
 class Feature(Value):

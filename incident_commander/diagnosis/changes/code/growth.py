@@ -3,10 +3,10 @@
 import re
 from collections.abc import Iterator
 
-from .code_features import features
-from .code_logic import rare_names
-from .diffs import Hunk, quoted_line
-from .effect_kinds import Effect
+from ..diffs import Hunk, quoted_line
+from ..effect_kinds import Effect
+from .features import features
+from .logic import rare_names
 
 _LOOP = re.compile(r"^\s*(for|while|foreach)\b|\.(forEach|map|flatMap|each|filter)\s*\(|\bfor .* in\b")
 _REMOTE_CALL = re.compile(

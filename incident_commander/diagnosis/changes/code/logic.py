@@ -5,9 +5,9 @@ from collections import Counter
 from collections.abc import Callable
 from itertools import product
 
-from .code_features import features
-from .diffs import quoted_line
-from .effect_kinds import Effect
+from ..diffs import quoted_line
+from ..effect_kinds import Effect
+from .features import features
 
 SIGNATURE = re.compile(
     r"^\s*(export\s+)?(async\s+)?(func\b.*\{|def\b.*:|function\b.*\{|fn\b.*\{|const \w+ = (async )?\(.*=>|"

@@ -9,10 +9,11 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import from_epoch
-from ...call_graph import CallGraph
-from ...clues import SLIGHT, Clue
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import from_epoch
+from incident_commander.diagnosis.call_graph import CallGraph
+from incident_commander.diagnosis.clues import SLIGHT, Clue
+
 from .cohorts import Release
 from .differences import old_instances_exceed
 from .measures import MINUTE, Thresholds

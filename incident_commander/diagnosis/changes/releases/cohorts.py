@@ -7,9 +7,10 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import Change, FloatArray, MetricSeries, Observations, from_epoch, steps_from
-from ...call_graph import CallGraph
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change, FloatArray, MetricSeries, Observations, from_epoch, steps_from
+from incident_commander.diagnosis.call_graph import CallGraph
+
 from .measures import MINUTE, Measure, measure_of
 
 _MAX_AGE_SECONDS = 3600.0

@@ -9,7 +9,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ....domain.telemetry import FloatArray
+from incident_commander.core.telemetry import FloatArray
+
 from .cohorts import Cohorts, Release
 from .measures import EPSILON, MeasureKind
 

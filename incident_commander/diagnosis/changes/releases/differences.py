@@ -5,9 +5,10 @@ from collections.abc import Iterator
 import numpy as np
 import numpy.typing as npt
 
-from ....domain.telemetry import FloatArray, from_epoch
-from ....domain.texts.wording import counted
-from ...clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue
+from incident_commander.core.telemetry import FloatArray, from_epoch
+from incident_commander.core.texts.wording import counted
+from incident_commander.diagnosis.clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue
+
 from .cohorts import Release
 from .comparison import KINDS_WITH_WARM_UP, MIN_LASTING_MINUTES, Comparison, compare, typical_by_minute
 from .measures import EPSILON, MINUTE, Measure, MeasureKind, Thresholds

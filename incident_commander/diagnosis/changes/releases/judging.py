@@ -2,11 +2,12 @@
 
 from dataclasses import dataclass, replace
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import Change, Observations
-from ...call_graph import CallGraph
-from ...clues import SLIGHT, STRONG, SUPPORTING, Clue
-from ...first_symptoms import FirstSymptoms
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change, Observations
+from incident_commander.diagnosis.call_graph import CallGraph
+from incident_commander.diagnosis.clues import SLIGHT, STRONG, SUPPORTING, Clue
+from incident_commander.diagnosis.first_symptoms import FirstSymptoms
+
 from .aftermath import affects_old_instances, aftermath
 from .cohorts import releases_in
 from .differences import differences, is_compared

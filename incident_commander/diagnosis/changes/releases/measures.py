@@ -8,12 +8,12 @@ from typing import Literal, NamedTuple
 
 import numpy as np
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import FloatArray, MetricSeries
-from ....domain.texts.wording import metric_text
-from ...meaning.lexicon import words_in
-from ...meaning.metric_kinds import Meaning, meaning_of, milliseconds
-from ...words import amount
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import FloatArray, MetricSeries
+from incident_commander.core.texts.wording import metric_text
+from incident_commander.diagnosis.meaning.lexicon import words_in
+from incident_commander.diagnosis.meaning.metric_kinds import Meaning, meaning_of, milliseconds
+from incident_commander.diagnosis.words import amount
 
 MINUTE = 60.0
 _MACHINE_WORDS = frozenset(("node", "host", "machine"))

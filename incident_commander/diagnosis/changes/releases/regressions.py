@@ -7,9 +7,10 @@ from functools import lru_cache
 import numpy as np
 import numpy.typing as npt
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import FloatArray, MetricSeries
-from ...call_graph import CallGraph
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import FloatArray, MetricSeries
+from incident_commander.diagnosis.call_graph import CallGraph
+
 from .cohorts import Release
 from .comparison import MIN_LASTING_MINUTES
 from .measures import EPSILON, MINUTE, Measure, MeasureKind, Thresholds, measure_of

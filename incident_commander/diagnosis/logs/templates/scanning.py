@@ -6,7 +6,7 @@ than any program's format. The `varying` module finds other variables, such as n
 
 import re
 
-from ...vocabulary import word_set
+from incident_commander.diagnosis.vocabulary import word_set
 
 VARIABLE = "<*>"
 MAX_CHARACTERS = 2000

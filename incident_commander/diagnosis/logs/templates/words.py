@@ -2,7 +2,8 @@
 
 import re
 
-from ...vocabulary import word_set
+from incident_commander.diagnosis.vocabulary import word_set
+
 from .scanning import VARIABLE, Form, is_mark
 
 MIN_VALUES = 4

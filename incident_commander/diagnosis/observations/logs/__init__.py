@@ -1,5 +1,5 @@
 """Finds observations in log lines, events and failed spans."""
 
-from .reading import read_logs
+from .readers import read_logs
 
 __all__ = ["read_logs"]

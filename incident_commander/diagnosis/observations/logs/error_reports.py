@@ -5,12 +5,13 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import from_epoch
-from ....domain.texts.wording import counted
-from ...meaning.errors import is_excerpt_of
-from ...meaning.observation_kinds import CONNECTING, NOT_REACHED, observation_kind
-from ...words import quoted
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import from_epoch
+from incident_commander.core.texts.wording import counted
+from incident_commander.diagnosis.meaning.errors import is_excerpt_of
+from incident_commander.diagnosis.meaning.observation_kinds import CONNECTING, NOT_REACHED, observation_kind
+from incident_commander.diagnosis.words import quoted
+
 from ..components import Components
 from ..observation import Observation
 from ..period import Period

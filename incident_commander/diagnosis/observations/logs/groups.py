@@ -5,9 +5,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import DATABASE_FINDING, LogRecord, Observations, Signal, Span
-from ...logs.patterns import templates_of
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import DATABASE_FINDING, LogRecord, Observations, Signal, Span
+from incident_commander.diagnosis.logs.patterns import templates_of
 
 MIN_FREQUENCY_FACTOR = 4.0
 """A known error is evidence if it is this many times as frequent as before. Less may only reflect more traffic."""

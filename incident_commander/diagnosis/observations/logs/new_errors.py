@@ -4,10 +4,11 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import Observations
-from ...meaning.errors import ParsedError, excerpt_of, parse_error
-from ...meaning.observation_kinds import ACCESS_DENIED, OF_CLOUD_ROLE, observation_kind
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Observations
+from incident_commander.diagnosis.meaning.errors import ParsedError, excerpt_of, parse_error
+from incident_commander.diagnosis.meaning.observation_kinds import ACCESS_DENIED, OF_CLOUD_ROLE, observation_kind
+
 from ..components import Components
 from ..period import Period
 from .groups import MIN_FREQUENCY_FACTOR, Message, MessageGroup, group_messages

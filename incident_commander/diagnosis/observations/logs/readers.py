@@ -2,8 +2,9 @@
 
 from collections.abc import Iterator
 
-from ....domain.telemetry import DATABASE_FINDING, Observations
-from ...logs.database_findings import text_of
+from incident_commander.core.telemetry import DATABASE_FINDING, Observations
+from incident_commander.diagnosis.logs.database_findings import text_of
+
 from ..components import Components
 from ..observation import Observation
 from ..period import Period

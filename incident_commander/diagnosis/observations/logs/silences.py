@@ -3,7 +3,8 @@
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
-from ....domain.telemetry import Observations, from_epoch
+from incident_commander.core.telemetry import Observations, from_epoch
+
 from ..observation import Observation
 from .timeline import LogTimeline
 

@@ -4,8 +4,9 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import Observations
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Observations
+
 from ..period import Period
 
 

@@ -1,5 +1,5 @@
 """Finds observations in series, whatever their names are, by applying the grammar of metrics."""
 
-from .reading import read_series
+from .readers import read_series
 
 __all__ = ["read_series"]

@@ -6,9 +6,10 @@ from typing import NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from ....domain.metric_periods import MAX_DELAY_SECONDS, MINUTE_SECONDS
-from ....domain.telemetry import FloatArray, MetricSeries
-from ...anomalies.deviations import clean
+from incident_commander.core.aws.metric_periods import MAX_DELAY_SECONDS, MINUTE_SECONDS
+from incident_commander.core.telemetry import FloatArray, MetricSeries
+from incident_commander.diagnosis.anomalies.deviations import clean
+
 from ..period import Period
 
 MIN_BASELINE_SAMPLES = 3

@@ -6,7 +6,8 @@ condition. Free space and shares of a limit are read in `limits.py`.
 
 from collections.abc import Iterator, Sequence
 
-from ....domain.base import ServiceName
+from incident_commander.core.base import ServiceName
+
 from ..observation import Observation
 from .baseline import LevelShift, MinRise
 from .metric import Metric

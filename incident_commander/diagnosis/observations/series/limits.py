@@ -7,9 +7,10 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from ....domain.base import ServiceName
-from ...meaning import pairs_among
-from ...meaning.metric_kinds import meaning_of
+from incident_commander.core.base import ServiceName
+from incident_commander.diagnosis.meaning import pairs_among
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+
 from ..components import Components
 from ..observation import Observation
 from .baseline import LevelShift

@@ -4,16 +4,17 @@ import re
 from dataclasses import dataclass
 from functools import lru_cache
 
-from ....domain.base import ServiceName
-from ....domain.cloudwatch_names import cloudwatch_name
-from ....domain.telemetry import MetricSeries, from_epoch
-from ....domain.texts.redaction import redact
-from ....domain.texts.wording import metric_of
-from ...meaning import Measure, measure_of
-from ...meaning.conditions import condition_of, measure_of_bare_name
-from ...meaning.lexicon import Condition, words_in
-from ...meaning.metric_kinds import meaning_of
-from ...words import amount
+from incident_commander.core.aws.cloudwatch_names import cloudwatch_name
+from incident_commander.core.base import ServiceName
+from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.telemetry import MetricSeries, from_epoch
+from incident_commander.core.texts.wording import metric_of
+from incident_commander.diagnosis.meaning import Measure, measure_of
+from incident_commander.diagnosis.meaning.conditions import condition_of, measure_of_bare_name
+from incident_commander.diagnosis.meaning.lexicon import Condition, words_in
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.words import amount
+
 from ..observation import Observation
 from .baseline import LevelShift, SplitSeries
 

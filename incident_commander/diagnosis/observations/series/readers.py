@@ -5,9 +5,10 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence, Set
 from dataclasses import replace
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import MetricSeries, Observations
-from ...meaning.observation_kinds import observation_kind
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import MetricSeries, Observations
+from incident_commander.diagnosis.meaning.observation_kinds import observation_kind
+
 from ..components import Components
 from ..observation import DOUBTFUL_FACTOR, Observation
 from ..period import Period

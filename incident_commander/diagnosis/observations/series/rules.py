@@ -13,9 +13,10 @@ from typing import NamedTuple
 
 import numpy as np
 
-from ...meaning.errors import parse_error
-from ...meaning.metric_kinds import meaning_of, milliseconds
-from ...meaning.observation_kinds import observation_kind
+from incident_commander.diagnosis.meaning.errors import parse_error
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of, milliseconds
+from incident_commander.diagnosis.meaning.observation_kinds import observation_kind
+
 from .baseline import LevelShift, MinRise
 from .metric import Metric
 

@@ -2,9 +2,10 @@
 
 from collections.abc import Iterator, Sequence
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import MetricSeries
-from ...meaning.metric_kinds import milliseconds
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import MetricSeries
+from incident_commander.diagnosis.meaning.metric_kinds import milliseconds
+
 from ..components import Components
 from ..observation import Observation
 from .baseline import MinRise

@@ -9,18 +9,19 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from ....domain.base import ServiceName
-from ....domain.findings import FaultKind
-from ....domain.telemetry import MetricSeries
-from ....domain.texts.wording import metric_of
-from ...anomalies.shifts import Shift
-from ...clues import DECISIVE, STRONG, SUPPORTING, Clue, Lead, Transient
-from ...meaning.metric_kinds import meaning_of
-from ...observations import observation_kind
-from ...weights import says
-from ...words import amount, sentence
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.telemetry import MetricSeries
+from incident_commander.core.texts.wording import metric_of
+from incident_commander.diagnosis.anomalies.shifts import Shift
+from incident_commander.diagnosis.clues import DECISIVE, STRONG, SUPPORTING, Clue, Lead, Transient
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.observations import observation_kind
+from incident_commander.diagnosis.weights import says
+from incident_commander.diagnosis.words import amount, sentence
+
 from ..alerts import ReadAlert
-from ..reading import IncidentReading
+from ..incident_reading import IncidentReading
 from ..registry import lead_rule, shared_lead_rule
 from ..resources import FAULT_OF_RESOURCE, fault_of, jumped, nearly_used_up
 from .stopped_services import is_restarting_for_release

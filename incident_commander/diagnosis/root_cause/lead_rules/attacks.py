@@ -11,16 +11,17 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import MetricSeries
-from ...anomalies.deviations import Deviation, clean
-from ...call_graph import mentioned
-from ...clues import REFUTING, STRONG, SUPPORTING, Clue, Lead
-from ...logs.patterns import Pattern
-from ...meaning.metric_kinds import meaning_of
-from ...weights import says
-from ...words import sentence
-from ..reading import IncidentReading
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import MetricSeries
+from incident_commander.diagnosis.anomalies.deviations import Deviation, clean
+from incident_commander.diagnosis.call_graph import mentioned
+from incident_commander.diagnosis.clues import REFUTING, STRONG, SUPPORTING, Clue, Lead
+from incident_commander.diagnosis.logs.patterns import Pattern
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.weights import says
+from incident_commander.diagnosis.words import sentence
+
+from ..incident_reading import IncidentReading
 from ..registry import shared_lead_rule
 from ..resources import GROWN, is_symptom, own_strength, traffic_factor
 from .entry_points import edge_services, services_behind

@@ -5,11 +5,12 @@ A failing cache is easy to miss, because the stores behind it show clearer sympt
 
 from collections.abc import Iterator
 
-from ...anomalies.deviations import Deviation
-from ...clues import DECISIVE, STRONG, Clue, Lead
-from ...words import sentence
+from incident_commander.diagnosis.anomalies.deviations import Deviation
+from incident_commander.diagnosis.clues import DECISIVE, STRONG, Clue, Lead
+from incident_commander.diagnosis.words import sentence
+
 from ..dependencies import stores_behind
-from ..reading import IncidentReading
+from ..incident_reading import IncidentReading
 from ..registry import shared_lead_rule
 from ..resources import SIMULTANEOUS_SECONDS, is_symptom, own_strength
 

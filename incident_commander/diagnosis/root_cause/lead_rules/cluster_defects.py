@@ -7,13 +7,14 @@ import re
 from collections.abc import Iterator
 from datetime import timedelta
 
-from ....domain.telemetry import Signal
-from ....domain.texts.wording import counted, listed
-from ...account.checks import CHECKS as ACCOUNT_CHECKS
-from ...clues import Clue, Lead
-from ...cluster.checks import CHECKS as CLUSTER_CHECKS
-from ...defects.detected import PROBABLE, PROVEN, DetectedDefect
-from ..reading import IncidentReading
+from incident_commander.core.telemetry import Signal
+from incident_commander.core.texts.wording import counted, listed
+from incident_commander.diagnosis.clues import Clue, Lead
+from incident_commander.diagnosis.defects.detected import PROBABLE, PROVEN, DetectedDefect
+from incident_commander.platforms.aws.defects.checks import CHECKS as ACCOUNT_CHECKS
+from incident_commander.platforms.kubernetes.defects.checks import CHECKS as CLUSTER_CHECKS
+
+from ..incident_reading import IncidentReading
 from ..registry import FOR_ALL_AGENTS, LEAD_RULES, LeadRule
 
 _MAX_RECENT_AGE = timedelta(hours=1)

@@ -1,10 +1,10 @@
 """Finds where requests enter the system, and the services directly behind those entry points."""
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import Observations
-from ...call_graph import CallGraph
-from ...meaning.lexicon import MetricKind
-from ...meaning.metric_kinds import meaning_of
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Observations
+from incident_commander.diagnosis.call_graph import CallGraph
+from incident_commander.diagnosis.meaning.lexicon import MetricKind
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
 
 
 def edge_services(telemetry: Observations, graph: CallGraph) -> tuple[ServiceName, ...]:

@@ -4,12 +4,13 @@ from collections import defaultdict
 from collections.abc import Iterator
 from statistics import median
 
-from ....domain.base import ServiceName
-from ....domain.texts.wording import counted
-from ...anomalies.shifts import CLEAR, SLACK_SECONDS, Shift, shift_of
-from ...clues import DECISIVE, Clue, Lead
-from ...words import amount
-from ..reading import IncidentReading
+from incident_commander.core.base import ServiceName
+from incident_commander.core.texts.wording import counted
+from incident_commander.diagnosis.anomalies.shifts import CLEAR, SLACK_SECONDS, Shift, shift_of
+from incident_commander.diagnosis.clues import DECISIVE, Clue, Lead
+from incident_commander.diagnosis.words import amount
+
+from ..incident_reading import IncidentReading
 from ..registry import shared_lead_rule
 
 _MIN_FACTOR_OVER_PEERS = 4.0

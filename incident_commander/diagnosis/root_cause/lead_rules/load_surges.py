@@ -2,13 +2,14 @@
 
 from collections.abc import Container, Iterator, Mapping
 
-from ....domain.base import ServiceName
-from ...anomalies.deviations import Deviation
-from ...call_graph import CallGraph
-from ...clues import DECISIVE, SLIGHT, STRONG, Clue, Lead
-from ...meaning.lexicon import words_in
-from ...words import multiple, sentence
-from ..reading import IncidentReading
+from incident_commander.core.base import ServiceName
+from incident_commander.diagnosis.anomalies.deviations import Deviation
+from incident_commander.diagnosis.call_graph import CallGraph
+from incident_commander.diagnosis.clues import DECISIVE, SLIGHT, STRONG, Clue, Lead
+from incident_commander.diagnosis.meaning.lexicon import words_in
+from incident_commander.diagnosis.words import multiple, sentence
+
+from ..incident_reading import IncidentReading
 from ..registry import lead_rule
 from ..resources import SIMULTANEOUS_SECONDS, SURGE, is_symptom, traffic_factor
 

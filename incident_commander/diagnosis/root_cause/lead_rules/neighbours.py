@@ -2,14 +2,15 @@
 
 from collections.abc import Iterator
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import LogRecord
-from ...anomalies.deviations import Deviation
-from ...clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
-from ...meaning.lexicon import words_in
-from ...weights import says
-from ...words import multiple, quoted, sentence
-from ..reading import IncidentReading
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.diagnosis.anomalies.deviations import Deviation
+from incident_commander.diagnosis.clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
+from incident_commander.diagnosis.meaning.lexicon import words_in
+from incident_commander.diagnosis.weights import says
+from incident_commander.diagnosis.words import multiple, quoted, sentence
+
+from ..incident_reading import IncidentReading
 from ..registry import lead_rule
 from ..resources import GROWN, SIMULTANEOUS_SECONDS, traffic_factor
 

@@ -3,10 +3,11 @@
 from collections.abc import Iterator
 from dataclasses import replace
 
-from ....domain.telemetry import Observations
-from ...changes.releases.judging import JudgedRelease
-from ...clues import STRONG, Lead
-from ..reading import IncidentReading
+from incident_commander.core.telemetry import Observations
+from incident_commander.diagnosis.changes.releases.judging import JudgedRelease
+from incident_commander.diagnosis.clues import STRONG, Lead
+
+from ..incident_reading import IncidentReading
 from ..registry import shared_lead_rule
 
 

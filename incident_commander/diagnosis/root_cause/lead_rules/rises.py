@@ -5,9 +5,9 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ....domain.telemetry import FloatArray, MetricSeries
-from ...anomalies.deviations import clean
-from ...anomalies.medians import running_median
+from incident_commander.core.telemetry import FloatArray, MetricSeries
+from incident_commander.diagnosis.anomalies.deviations import clean
+from incident_commander.diagnosis.anomalies.medians import running_median
 
 _MIN_SAMPLES = 20
 """With fewer samples, the usual level cannot be told apart from the current one."""

@@ -6,18 +6,19 @@ processes on its machine (MITRE ATT&CK T1078 valid accounts, T1530 data from clo
 
 from collections.abc import Iterator, Sequence
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import Change
-from ....domain.texts.wording import counted
-from ...anomalies.deviations import Deviation
-from ...changes.planned_work import ANNOUNCED, announcement
-from ...clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Transient
-from ...logs.audit_trail import AuditLine, bare_names, strange_calls
-from ...meaning.errors import kind_of_error
-from ...meaning.observation_kinds import ACCESS_DENIED
-from ...weights import says
-from ...words import multiple, quoted, sentence
-from ..reading import IncidentReading
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change
+from incident_commander.core.texts.wording import counted
+from incident_commander.diagnosis.anomalies.deviations import Deviation
+from incident_commander.diagnosis.changes.planned_work import ANNOUNCED, announcement
+from incident_commander.diagnosis.clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Transient
+from incident_commander.diagnosis.logs.audit_trail import AuditLine, bare_names, strange_calls
+from incident_commander.diagnosis.meaning.errors import kind_of_error
+from incident_commander.diagnosis.meaning.observation_kinds import ACCESS_DENIED
+from incident_commander.diagnosis.weights import says
+from incident_commander.diagnosis.words import multiple, quoted, sentence
+
+from ..incident_reading import IncidentReading
 from ..registry import shared_lead_rule
 from ..resources import GROWN, growth_factor, traffic_factor
 

@@ -10,14 +10,15 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import FloatArray, MetricSeries, Observations
-from ....domain.texts.wording import metric_of
-from ...anomalies.deviations import clean
-from ...clues import DECISIVE, STRONG, SUPPORTING, Clue, Lead
-from ...meaning.metric_kinds import meaning_of
-from ...words import amount
-from ..reading import IncidentReading
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import FloatArray, MetricSeries, Observations
+from incident_commander.core.texts.wording import metric_of
+from incident_commander.diagnosis.anomalies.deviations import clean
+from incident_commander.diagnosis.clues import DECISIVE, STRONG, SUPPORTING, Clue, Lead
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.words import amount
+
+from ..incident_reading import IncidentReading
 from ..registry import shared_lead_rule
 
 _CONCERN_BEFORE_IMPACT = 0.8

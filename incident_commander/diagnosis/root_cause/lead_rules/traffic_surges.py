@@ -13,14 +13,15 @@ Both cases are recognised by the speed of the rise. For a rise of about five min
 import math
 from collections.abc import Iterator
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import MetricSeries
-from ...anomalies.deviations import Deviation
-from ...clues import Clue, Transient
-from ...meaning.lexicon import words_in
-from ...meaning.metric_kinds import meaning_of
-from ...words import multiple
-from ..reading import IncidentReading
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import MetricSeries
+from incident_commander.diagnosis.anomalies.deviations import Deviation
+from incident_commander.diagnosis.clues import Clue, Transient
+from incident_commander.diagnosis.meaning.lexicon import words_in
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.words import multiple
+
+from ..incident_reading import IncidentReading
 from ..registry import shared_lead_rule
 from ..resources import GROWN, is_symptom, traffic_factor
 from .attacks import hostile_traffic

@@ -4,19 +4,20 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from typing import Literal
 
-from ....domain.base import ServiceName
-from ....domain.findings import FaultKind
-from ....domain.telemetry import LogRecord
-from ....domain.texts.wording import metric_of
-from ...anomalies.deviations import Deviation, clean
-from ...changes.planned_work import ANNOUNCED, announcement
-from ...clues import DECISIVE, REFUTING, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Transient
-from ...forecast.limits import time_to_limit
-from ...meaning.errors import kind_of_error
-from ...meaning.observation_kinds import DISK_FILLS
-from ...weights import says
-from ...words import multiple, quoted, sentence
-from ..reading import IncidentReading
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.core.texts.wording import metric_of
+from incident_commander.diagnosis.anomalies.deviations import Deviation, clean
+from incident_commander.diagnosis.changes.planned_work import ANNOUNCED, announcement
+from incident_commander.diagnosis.clues import DECISIVE, REFUTING, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Transient
+from incident_commander.diagnosis.forecast.limits import time_to_limit
+from incident_commander.diagnosis.meaning.errors import kind_of_error
+from incident_commander.diagnosis.meaning.observation_kinds import DISK_FILLS
+from incident_commander.diagnosis.weights import says
+from incident_commander.diagnosis.words import multiple, quoted, sentence
+
+from ..incident_reading import IncidentReading
 from ..registry import shared_lead_rule
 from ..resources import GROWN, jumped, own_strength, traffic_factor
 

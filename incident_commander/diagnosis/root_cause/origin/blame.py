@@ -19,8 +19,9 @@ from collections.abc import Container, Iterable, Mapping
 
 import numpy as np
 
-from ....domain.telemetry import FloatArray
-from ...call_graph import reached_from
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.call_graph import reached_from
+
 from .excess_errors import Excess
 
 Calls = Mapping[str, frozenset[str]]

@@ -6,8 +6,8 @@ from typing import Literal
 import numpy as np
 import numpy.typing as npt
 
-from ....domain.telemetry import FloatArray
-from ...anomalies.medians import median
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.anomalies.medians import median
 
 Harm = Literal["latency", "errors"]
 """A symptom that passes from a callee to its callers."""

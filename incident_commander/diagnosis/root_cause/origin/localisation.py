@@ -11,10 +11,11 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ....domain.telemetry import FloatArray
-from ....domain.texts.wording import number
-from ...anomalies.departure import QUIET, Departure, departure_of
-from ...call_graph import reached_from
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.core.texts.wording import number
+from incident_commander.diagnosis.anomalies.departure import QUIET, Departure, departure_of
+from incident_commander.diagnosis.call_graph import reached_from
+
 from .blame import Calls, blame_of, measured_callees
 from .excess_errors import CallMetrics, Excess, Harm, excess_of, severity_of
 

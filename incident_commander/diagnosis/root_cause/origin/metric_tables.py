@@ -5,10 +5,11 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from ....domain.telemetry import FloatArray, MetricSeries
-from ...anomalies.deviations import clean
-from ...meaning.lexicon import MetricKind, words_in
-from ...meaning.metric_kinds import meaning_of, milliseconds
+from incident_commander.core.telemetry import FloatArray, MetricSeries
+from incident_commander.diagnosis.anomalies.deviations import clean
+from incident_commander.diagnosis.meaning.lexicon import MetricKind, words_in
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of, milliseconds
+
 from .excess_errors import CallMetrics, Harm
 
 _MIN_REFERENCE_ROWS = 12

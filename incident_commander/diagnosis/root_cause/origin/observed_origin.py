@@ -4,10 +4,11 @@ import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import MetricSeries
-from ...call_graph import CallGraph
-from ...clues import Clue
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import MetricSeries
+from incident_commander.diagnosis.call_graph import CallGraph
+from incident_commander.diagnosis.clues import Clue
+
 from .excess_errors import CallMetrics, Harm
 from .localisation import BlamedNode, Localisation, localise
 from .metric_tables import error_table, latency_table, time_grid

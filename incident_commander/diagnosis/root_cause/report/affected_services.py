@@ -2,14 +2,15 @@
 
 import re
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Observations
-from ..anomalies.deviations import Deviation, deviations_seen
-from ..call_graph import CallGraph, mentioned
-from ..logs.patterns import Pattern
-from ..meaning.lexicon import words_in
-from ..meaning.metric_kinds import NO_TROUBLE
-from .resources import SIMULTANEOUS_SECONDS
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Observations
+from incident_commander.diagnosis.anomalies.deviations import Deviation, deviations_seen
+from incident_commander.diagnosis.call_graph import CallGraph, mentioned
+from incident_commander.diagnosis.logs.patterns import Pattern
+from incident_commander.diagnosis.meaning.lexicon import words_in
+from incident_commander.diagnosis.meaning.metric_kinds import NO_TROUBLE
+
+from ..resources import SIMULTANEOUS_SECONDS
 
 _PLATFORM_COMPONENT = re.compile(
     r"^(kubelet|kube-[\w-]+|node-controller|cluster-autoscaler|coredns|etcd|karpenter|scheduler|systemd|kernel|"

@@ -3,19 +3,20 @@
 from collections import defaultdict
 from dataclasses import replace
 
-from ...domain.base import ServiceName
-from ...domain.findings import ChangedMetric, Defect, Diagnosis, Location
-from ...domain.texts.titles import MIN_LEAD_PROBABILITY, diagnosis_title
-from ..account.late_records import late_records_of
-from ..logs.database_findings import with_database_findings
-from ..weights import says
-from .confidence import Confidence
-from .context import CauseContext
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import ChangedMetric, Defect, Diagnosis, Location
+from incident_commander.core.texts.titles import MIN_LEAD_PROBABILITY, diagnosis_title
+from incident_commander.diagnosis.logs.database_findings import with_database_findings
+from incident_commander.diagnosis.weights import says
+from incident_commander.platforms.aws.defects.late_records import late_records_of
+
+from ..confidence import Confidence
+from ..context import CauseContext
+from ..host_defects import with_host_defect
+from ..incident_reading import IncidentReading
+from ..ranking import Ranking
 from .headline import Statement, alert_quotations, statement_of, title_with_release
-from .host_defects import with_host_defect
 from .next_step import next_steps
-from .ranking import Ranking
-from .reading import IncidentReading
 
 _MAX_HYPOTHESES = 5
 _MAX_SIDE_NOTES = 20

@@ -4,19 +4,20 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from ...domain.findings import Evidence, Hypothesis
-from ...domain.telemetry import Signal
-from ...domain.texts.fault_texts import fault_title
-from ...domain.texts.title_limit import fits_title, with_short_name
-from ...domain.texts.titles import UNCONFIRMED, hypothesis_title
-from ...domain.texts.wording import listed
-from ..changes.reverting import COMMIT, SHORT_HASH_LENGTH
-from ..meaning.observation_kinds import HOST_CHANGES
-from ..observations import Observation
-from ..observations.observation import follows
-from .context import CauseContext
+from incident_commander.core.diagnosis.findings import Evidence, Hypothesis
+from incident_commander.core.telemetry import Signal
+from incident_commander.core.texts.fault_texts import fault_title
+from incident_commander.core.texts.title_limit import fits_title, with_short_name
+from incident_commander.core.texts.titles import UNCONFIRMED, hypothesis_title
+from incident_commander.core.texts.wording import listed
+from incident_commander.diagnosis.changes.reverting import COMMIT, SHORT_HASH_LENGTH
+from incident_commander.diagnosis.meaning.observation_kinds import HOST_CHANGES
+from incident_commander.diagnosis.observations import Observation
+from incident_commander.diagnosis.observations.observation import follows
+
+from ..context import CauseContext
+from ..states import State
 from .main_observation import CAPACITY_KINDS, MIN_QUOTED_STRENGTH, state_behind
-from .states import State
 
 _MIN_UNRELATED_STRENGTH = 0.4
 """The strength that a second observation needs in order to be quoted, unless it repeats or triggered the first."""

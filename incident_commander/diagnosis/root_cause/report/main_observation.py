@@ -1,9 +1,10 @@
 """Finds the observation that a hypothesis rests on."""
 
-from ...domain.findings import Hypothesis
-from ..meaning.observation_kinds import observation_kind
-from .context import CauseContext
-from .states import State
+from incident_commander.core.diagnosis.findings import Hypothesis
+from incident_commander.diagnosis.meaning.observation_kinds import observation_kind
+
+from ..context import CauseContext
+from ..states import State
 
 MIN_QUOTED_STRENGTH = 0.2
 """The strength at which an observation is worth quoting. Weaker ones are late, brief or routine."""

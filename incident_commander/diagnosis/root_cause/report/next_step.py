@@ -1,19 +1,20 @@
 """Says what a responder should check or do next."""
 
-from ...domain.findings import Hypothesis
-from ...domain.texts.diagnosis_texts import CHECK_THE_ALERT
-from ...domain.texts.fault_texts import fault_text, hypothesis_phrase
-from ...domain.texts.wording import listed
-from ..changes.reverting import revert_step
-from ..meaning.observation_kinds import observation_kind
-from .confidence import LIKELY, Confidence
-from .context import CauseContext
-from .host_defects import advising_observation
+from incident_commander.core.diagnosis.findings import Hypothesis
+from incident_commander.core.texts.diagnosis_texts import CHECK_THE_ALERT
+from incident_commander.core.texts.fault_texts import fault_text, hypothesis_phrase
+from incident_commander.core.texts.wording import listed
+from incident_commander.diagnosis.changes.reverting import revert_step
+from incident_commander.diagnosis.meaning.observation_kinds import observation_kind
+
+from ..confidence import LIKELY, Confidence
+from ..context import CauseContext
+from ..host_defects import advising_observation
+from ..incident_reading import IncidentReading
+from ..proof import WAITING_FAULTS
+from ..ranking import Ranking
+from ..states import CLEAR_STRENGTH
 from .main_observation import state_behind
-from .proof import WAITING_FAULTS
-from .ranking import Ranking
-from .reading import IncidentReading
-from .states import CLEAR_STRENGTH
 
 _MIN_RIVAL_PROBABILITY = 0.05
 """The probability at which a cause in another service is worth ruling out."""

@@ -7,8 +7,8 @@ to blame, the remediation depends on the kind of fault.
 
 import re
 
-from ...domain.findings import Defect, FaultKind, Hypothesis, Remediation
-from ...domain.telemetry import Change, ServiceKind
+from incident_commander.core.diagnosis.findings import Defect, FaultKind, Hypothesis, Remediation
+from incident_commander.core.telemetry import Change, ServiceKind
 
 _REMEDY_BY_FAULT: dict[FaultKind, Remediation] = {
     "overload": "scale",

@@ -2,9 +2,10 @@
 
 from collections.abc import Iterator
 
-from ....domain.telemetry import from_epoch
-from ....domain.texts.wording import clock_time, date_time, listed
-from ...clues import SUPPORTING, Clue
+from incident_commander.core.telemetry import from_epoch
+from incident_commander.core.texts.wording import clock_time, date_time, listed
+from incident_commander.diagnosis.clues import SUPPORTING, Clue
+
 from ..context import Candidate, CauseContext
 from ..links import affected_by
 from ..registry import rule

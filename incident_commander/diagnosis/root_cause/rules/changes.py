@@ -2,12 +2,13 @@
 
 from collections.abc import Iterator, Mapping
 
-from ....domain.base import ServiceName
-from ...call_graph import CallGraph
-from ...changes.releases.judging import RIVAL, JudgedRelease
-from ...changes.review import Review
-from ...clues import SUPPORTING, Clue
-from ...words import sentence
+from incident_commander.core.base import ServiceName
+from incident_commander.diagnosis.call_graph import CallGraph
+from incident_commander.diagnosis.changes.releases.judging import RIVAL, JudgedRelease
+from incident_commander.diagnosis.changes.review import Review
+from incident_commander.diagnosis.clues import SUPPORTING, Clue
+from incident_commander.diagnosis.words import sentence
+
 from ..context import Candidate, CauseContext
 from ..lead_rules.releases import suspected_releases
 from ..registry import rule

@@ -2,12 +2,13 @@
 
 from collections.abc import Iterator
 
-from ....domain.base import ServiceName
-from ....domain.cluster import Workload, quantity, quantity_text
-from ....domain.texts.fault_texts import hypothesis_phrase
-from ...clues import Clue
+from incident_commander.core.base import ServiceName
+from incident_commander.core.kubernetes import Workload, quantity, quantity_text
+from incident_commander.core.texts.fault_texts import hypothesis_phrase
+from incident_commander.diagnosis.clues import Clue
+
 from ..context import Candidate, CauseContext
-from ..reading import IncidentReading
+from ..incident_reading import IncidentReading
 from ..registry import rule
 
 _THROTTLED_SHARE = 0.9

@@ -2,18 +2,19 @@
 
 from collections.abc import Iterator
 
-from ....domain.base import ServiceName
-from ....domain.findings import FaultKind
-from ....domain.telemetry import LAST_WORDS
-from ....domain.texts.fault_texts import cause_phrase
-from ...clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
-from ...defects.detected import PROBABLE
-from ...meaning.observation_kinds import observation_kind
-from ...observations import Observation
-from ...observations.liveness import probe_succeeds
-from ...words import quoted
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.telemetry import LAST_WORDS
+from incident_commander.core.texts.fault_texts import cause_phrase
+from incident_commander.diagnosis.clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
+from incident_commander.diagnosis.defects.detected import PROBABLE
+from incident_commander.diagnosis.meaning.observation_kinds import observation_kind
+from incident_commander.diagnosis.observations import Observation
+from incident_commander.diagnosis.observations.liveness import probe_succeeds
+from incident_commander.diagnosis.words import quoted
+
 from ..context import Candidate, CauseContext
-from ..reading import MAX_ALERT_DELAY_SECONDS, IncidentReading
+from ..incident_reading import MAX_ALERT_DELAY_SECONDS, IncidentReading
 from ..registry import rule, shared_lead_rule
 from ..requirements import has_evidence_for
 from ..resources import WAITING

@@ -3,10 +3,11 @@
 import math
 from collections.abc import Iterator
 
-from ....domain.findings import FaultKind
-from ....domain.texts.fault_texts import cause_phrase
-from ...clues import Clue, Lead
-from ...words import multiple, sentence
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.texts.fault_texts import cause_phrase
+from incident_commander.diagnosis.clues import Clue, Lead
+from incident_commander.diagnosis.words import multiple, sentence
+
 from ..context import Candidate, CauseContext
 from ..registry import rule
 from ..resources import GROWN, SIMULTANEOUS_SECONDS, SURGE, is_symptom, jumped, traffic_factor

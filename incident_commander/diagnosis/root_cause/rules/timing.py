@@ -2,7 +2,8 @@
 
 from collections.abc import Iterator
 
-from ...clues import Clue
+from incident_commander.diagnosis.clues import Clue
+
 from ..context import Candidate, CauseContext
 from ..registry import rule
 from ..resources import SIMULTANEOUS_SECONDS

@@ -3,13 +3,14 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from ....domain.base import ServiceName
-from ....domain.texts.wording import listed
-from ...clues import SUPPORTING, Clue, Lead
+from incident_commander.core.base import ServiceName
+from incident_commander.core.texts.wording import listed
+from incident_commander.diagnosis.clues import SUPPORTING, Clue, Lead
+
 from ..context import LOAD_FAULTS, Candidate, CauseContext
 from ..dependencies import stores_behind
+from ..incident_reading import IncidentReading
 from ..links import affected_by
-from ..reading import IncidentReading
 from ..registry import rule
 from .observations import uncounted_share
 

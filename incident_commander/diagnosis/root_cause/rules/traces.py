@@ -2,8 +2,9 @@
 
 from collections.abc import Iterator
 
-from ....domain.base import ServiceName
-from ...clues import SLIGHT, Clue
+from incident_commander.core.base import ServiceName
+from incident_commander.diagnosis.clues import SLIGHT, Clue
+
 from ..context import Candidate, CauseContext
 from ..registry import rule
 from .topology import share_not_queued

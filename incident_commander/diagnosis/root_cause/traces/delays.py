@@ -13,9 +13,10 @@ from typing import NamedTuple
 
 import numpy as np
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import FloatArray
-from ...anomalies.frequency import increase
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.anomalies.frequency import increase
+
 from .span_groups import Execution, Operation
 
 MIN_BASELINE_SPANS = 8

@@ -8,8 +8,9 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import FloatArray, LogRecord, Span
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import FloatArray, LogRecord, Span
+
 from .delays import (
     MIN_BASELINE_SPANS,
     MIN_DURATION_MS,

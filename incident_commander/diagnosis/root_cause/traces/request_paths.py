@@ -17,11 +17,12 @@ from statistics import median
 
 import numpy as np
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import LogRecord, Signal
-from ...anomalies.frequency import increase
-from ...call_graph import mentioned
-from ...words import quoted
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import LogRecord, Signal
+from incident_commander.diagnosis.anomalies.frequency import increase
+from incident_commander.diagnosis.call_graph import mentioned
+from incident_commander.diagnosis.words import quoted
+
 from .request_steps import Request, RequestKind, Step, logged_requests, traced_requests
 from .span_groups import Execution, Operation
 

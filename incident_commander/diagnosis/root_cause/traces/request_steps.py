@@ -8,9 +8,10 @@ from dataclasses import dataclass
 from functools import cache
 from typing import NamedTuple
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import LogRecord
-from ...logs.patterns import templates_of
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.diagnosis.logs.patterns import templates_of
+
 from .span_groups import Execution, Operation
 
 _TRACE_FIELD = re.compile(r"trace[._-]?id$", re.IGNORECASE)

@@ -9,8 +9,8 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import NamedTuple
 
-from ....domain.base import ServiceName
-from ....domain.telemetry import Span
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Span
 
 _IDENTIFIER = re.compile(r"(?<=[/= ])(?!v\d)[\w-]*\d[\w-]*")
 _MIN_WRAPPED_SHARE = 0.9

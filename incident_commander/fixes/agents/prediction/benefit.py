@@ -5,12 +5,13 @@ from typing import NamedTuple
 
 import numpy as np
 
-from ...actions.catalogue import ActionSpec
-from ...analysis.root_cause.resources import GROWN
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind
-from ...domain.plan import Action
-from ...domain.texts.wording import metric_of
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.texts.wording import metric_of
+from incident_commander.diagnosis.root_cause.resources import GROWN
+from incident_commander.fixes.catalogue import ActionSpec
+
 from ..leads import PROCESS_FAULTS, RESTART_SUCCESS_PROBABILITY
 from ..preference import Rating
 from .findings import PredictionFindings

@@ -4,21 +4,22 @@ from collections.abc import Sequence
 
 from pydantic import Field
 
-from ...analysis.anomalies.deviations import Deviation, deviations_seen
-from ...analysis.call_graph import call_graph
-from ...analysis.meaning.metric_kinds import meaning_of
-from ...analysis.root_cause.lead_rules.load_surges import are_repeated
-from ...analysis.root_cause.lead_rules.releases import blamed_release
-from ...analysis.root_cause.leads import Leads
-from ...analysis.root_cause.resources import GROWN, harm_now, is_symptom, onset_of, traffic_factor
-from ...domain.base import ServiceName, Value
-from ...domain.findings import Evidence, Prediction
-from ...domain.telemetry import Observations
-from ..account_opinions import would_help
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.findings import Evidence, Prediction
+from incident_commander.core.telemetry import Observations
+from incident_commander.diagnosis.anomalies.deviations import Deviation, deviations_seen
+from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.root_cause.lead_rules.load_surges import are_repeated
+from incident_commander.diagnosis.root_cause.lead_rules.releases import blamed_release
+from incident_commander.diagnosis.root_cause.leads import Leads
+from incident_commander.diagnosis.root_cause.resources import GROWN, harm_now, is_symptom, onset_of, traffic_factor
+from incident_commander.platforms.aws.actions.opinions import would_help
+from incident_commander.platforms.hosts.actions.opinions import would_work_again
+from incident_commander.platforms.kubernetes.actions.opinions import would_recover
+
 from ..case import Case
-from ..cluster_opinions import would_recover
 from ..coverage import coverage
-from ..hosts.opinions import would_work_again
 from ..leads import PROCESS_FAULTS, leads_to_act_on, stopped_since, strength_by_service, support_for
 from ..metric_evidence import metric_evidence
 from ..objections import Objection, adds_load, objections

@@ -4,9 +4,10 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 from decimal import Decimal
 
-from ...analysis.anomalies.deviations import Deviation
-from ...analysis.words import amount, sentence
-from ...domain.findings import NOT_RECOVERED, Prediction
+from incident_commander.core.diagnosis.findings import NOT_RECOVERED, Prediction
+from incident_commander.diagnosis.anomalies.deviations import Deviation
+from incident_commander.diagnosis.words import amount, sentence
+
 from ..case import Case
 from ..error_budget import budget_outlook
 from ..preference import EVEN_ODDS

@@ -5,14 +5,14 @@ from typing import NamedTuple
 
 import numpy as np
 
-from ...analysis.anomalies.deviations import Deviation, clean, deviations_seen
-from ...analysis.forecast.limits import Forecast, time_to_limit
-from ...analysis.meaning.lexicon import Resource
-from ...analysis.meaning.metric_kinds import meaning_of
-from ...analysis.root_cause.resources import fault_shown, waits_for_callee
-from ...domain.base import ServiceName, Value
-from ...domain.findings import FaultKind
-from ...domain.telemetry import MetricSeries, Observations, Topology
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.telemetry import MetricSeries, Observations, Topology
+from incident_commander.diagnosis.anomalies.deviations import Deviation, clean, deviations_seen
+from incident_commander.diagnosis.forecast.limits import Forecast, time_to_limit
+from incident_commander.diagnosis.meaning.lexicon import Resource
+from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.root_cause.resources import fault_shown, waits_for_callee
 
 HORIZON = timedelta(minutes=30)
 """How far ahead the agent forecasts."""

@@ -2,11 +2,12 @@
 
 from typing import NamedTuple
 
-from ...actions.catalogue import ActionSpec, load_catalogue
-from ...domain.ballot import Judgement
-from ...domain.base import ServiceName
-from ...domain.plan import Action, Plan
-from ...domain.texts.wording import duration
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.ballot import Judgement
+from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.texts.wording import duration
+from incident_commander.fixes.catalogue import ActionSpec, load_catalogue
+
 from ..objections import with_objections
 from ..preference import EVEN_ODDS, Rating, abstain, best_of, choose
 from .benefit import benefit_of, benefit_of_new_processes

@@ -2,20 +2,21 @@
 
 from collections.abc import Iterator
 
-from ...actions.catalogue import ActionSpec, OutOfBounds
-from ...analysis.anomalies.deviations import deviations_seen
-from ...analysis.root_cause.lead_rules.releases import blamed_release
-from ...analysis.root_cause.reading import IncidentReading, reading_of
-from ...domain.base import ServiceName
-from ...domain.findings import FaultKind, Hypothesis
-from ...domain.plan import Action, ActionName, Argument, Plan
-from ...domain.telemetry import Change, Observations
-from ...domain.texts.titles import hypothesis_title
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind, Hypothesis
+from incident_commander.core.fixes.plan import Action, ActionName, Argument, Plan
+from incident_commander.core.telemetry import Change, Observations
+from incident_commander.core.texts.titles import hypothesis_title
+from incident_commander.diagnosis.anomalies.deviations import deviations_seen
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, reading_of
+from incident_commander.diagnosis.root_cause.lead_rules.releases import blamed_release
+from incident_commander.fixes.catalogue import ActionSpec, OutOfBounds
+from incident_commander.fixes.verification import checks_for
+from incident_commander.platforms.hosts.actions.fixes import failed_units, suspect_configuration
+
 from ..cures import why_useless
-from ..hosts.fixes import failed_units, suspect_configuration
 from ..plan_warnings import releases_after, with_warnings
 from ..signs import Signs
-from ..verification import checks_for
 from .planning import PlanningContext, PlanOrReason
 from .suitability import MAX_NORMAL_TRAFFIC_GROWTH, WAITING_FAULTS, outgrows_scaling, suits_filler, unmet_precondition
 

@@ -1,15 +1,16 @@
 """Builds the plans that fix a defect in a Kubernetes cluster, in an AWS account or on a host."""
 
-from ...actions.catalogue import Catalogue, OutOfBounds
-from ...actions.settings import setting_named
-from ...analysis.anomalies.deviations import deviations_seen
-from ...domain.account_fields import is_known_in_full
-from ...domain.base import ServiceName
-from ...domain.findings import Cure, Defect, Hypothesis
-from ...domain.plan import Action, Argument, Plan
+from incident_commander.core.aws.account_fields import is_known_in_full
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Cure, Defect, Hypothesis
+from incident_commander.core.fixes.plan import Action, Argument, Plan
+from incident_commander.diagnosis.anomalies.deviations import deviations_seen
+from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
+from incident_commander.fixes.settings import setting_named
+from incident_commander.fixes.verification import checks_for, checks_for_cure
+
 from ..cures import MORE_MEMORY, cure_for, target_of
 from ..plan_warnings import with_warnings
-from ..verification import checks_for, checks_for_cure
 from ..workloads import Running, running
 from .planning import PlanningContext, PlanOrReason
 

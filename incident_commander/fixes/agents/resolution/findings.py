@@ -2,19 +2,20 @@
 
 from collections.abc import Iterable, Iterator
 
-from ...actions.catalogue import load_catalogue
-from ...analysis.root_cause.lead_rules.volumes import Filler
-from ...domain.base import ServiceName, Value
-from ...domain.findings import Evidence, FaultKind
-from ...domain.memory import Experience
-from ...domain.plan import ActionName
-from ...domain.telemetry import Observations, from_epoch
-from ...domain.texts.wording import full_stop
-from ..account_opinions import takes_effect
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.findings import Evidence, FaultKind
+from incident_commander.core.diagnosis.memory import Experience
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.telemetry import Observations, from_epoch
+from incident_commander.core.texts.wording import full_stop
+from incident_commander.diagnosis.root_cause.lead_rules.volumes import Filler
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.platforms.aws.actions.opinions import takes_effect
+from incident_commander.platforms.hosts.actions.opinions import is_safe_on_host
+from incident_commander.platforms.kubernetes.actions.opinions import can_be_applied
+
 from ..case import Case
-from ..cluster_opinions import can_be_applied
 from ..coverage import coverage
-from ..hosts.opinions import is_safe_on_host
 from ..metric_evidence import metric_evidence
 from ..objections import Objection, cannot_cure, objections
 from ..opinions import Opinions, opinions

@@ -1,12 +1,13 @@
 """Defines the input and the result of building one plan."""
 
-from ...actions.catalogue import Catalogue
-from ...analysis.call_graph import call_graph
-from ...domain.findings import Diagnosis, FaultKind
-from ...domain.plan import Plan
+from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.fixes.catalogue import Catalogue
+from incident_commander.platforms.hosts.actions.plans import HostPlanner
+
 from ..case import Case
 from ..cures import defects_seen
-from ..hosts.plans import HostPlanner
 from ..signs import read_signs
 
 PlanOrReason = Plan | str

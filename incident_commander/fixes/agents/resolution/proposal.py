@@ -2,11 +2,12 @@
 
 from collections.abc import Callable, Iterable, Iterator
 
-from ...actions.catalogue import Catalogue
-from ...domain.base import ServiceName, Value
-from ...domain.findings import Diagnosis, Hypothesis
-from ...domain.plan import Action, ActionName, Plan
-from ...domain.telemetry import Observations
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
+from incident_commander.core.fixes.plan import Action, ActionName, Plan
+from incident_commander.core.telemetry import Observations
+from incident_commander.fixes.catalogue import Catalogue
+
 from ..case import Case
 from ..signs import Signs
 from .action_plans import host_plans_for_cause, plan_action, plans_for_cause

@@ -1,10 +1,11 @@
 """Scores plans for the resolution agent's vote."""
 
-from ...actions.catalogue import ActionSpec, load_catalogue
-from ...domain.ballot import Judgement
-from ...domain.memory import Experience, Tried
-from ...domain.plan import Action, Plan
-from ...domain.texts.wording import NO_ACTION_HELPS
+from incident_commander.core.diagnosis.memory import Experience, Tried
+from incident_commander.core.fixes.ballot import Judgement
+from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.texts.wording import NO_ACTION_HELPS
+from incident_commander.fixes.catalogue import ActionSpec, load_catalogue
+
 from ..leads import RESTART_SUCCESS_PROBABILITY
 from ..objections import with_objections
 from ..preference import EVEN_ODDS, Rating, abstain, choose

@@ -1,10 +1,11 @@
 """Decides whether an action suits the state of a service. Both the proposal and the vote use these rules."""
 
-from ...actions.catalogue import Precondition
-from ...analysis.anomalies.deviations import Deviation
-from ...analysis.root_cause.lead_rules.volumes import Filler
-from ...domain.findings import FaultKind
-from ...domain.plan import ActionName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.diagnosis.anomalies.deviations import Deviation
+from incident_commander.diagnosis.root_cause.lead_rules.volumes import Filler
+from incident_commander.fixes.catalogue import Precondition
+
 from ..signs import SIMULTANEOUS_SECONDS, Signs
 
 WAITING_FAULTS: frozenset[FaultKind] = frozenset(("connection_pool_exhaustion",))

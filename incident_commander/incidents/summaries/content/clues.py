@@ -3,10 +3,11 @@
 from collections import defaultdict
 from collections.abc import Sequence
 
-from ...domain.base import ServiceName
-from ...domain.findings import Diagnosis
-from ...domain.telemetry_summary import Item, LogItem, MetricItem
-from ..investigation.telemetry_tools import in_turns
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.diagnosis.telemetry_summary import Item, LogItem, MetricItem
+from incident_commander.llm.investigation.telemetry_tools import in_turns
+
 from .weights import ERROR_WEIGHT, SLIGHT_WEIGHT
 
 MAX_CLUES = 12

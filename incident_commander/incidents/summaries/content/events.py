@@ -4,15 +4,16 @@ import math
 from collections.abc import Iterator
 from datetime import datetime
 
-from ...analysis.root_cause.reading import IncidentReading
-from ...domain.base import ServiceName
-from ...domain.telemetry import Change, from_epoch
-from ...domain.telemetry_summary import EventItem, EventKind, item_id
-from ..investigation.changed_metrics import started_at
-from ..investigation.hosts.sections import notable_facts
-from ..investigation.metric_lines import LEAD_SECONDS
-from ..investigation.overview import is_routine
-from ..masking import Masks
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.telemetry_summary import EventItem, EventKind, item_id
+from incident_commander.core.telemetry import Change, from_epoch
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+from incident_commander.llm.investigation.briefing.changed_metrics import started_at
+from incident_commander.llm.investigation.briefing.metric_lines import LEAD_SECONDS
+from incident_commander.llm.investigation.briefing.overview import is_routine
+from incident_commander.llm.masking import Masks
+from incident_commander.platforms.hosts.tools.sections import notable_facts
+
 from .links import change_link
 from .texts import shown
 from .weights import CHANGE_WEIGHT, RESTART_WEIGHT, ROUTINE_WEIGHT, SLIGHT_WEIGHT

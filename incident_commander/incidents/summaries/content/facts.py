@@ -4,13 +4,14 @@ import re
 from collections.abc import Iterator
 from datetime import datetime
 
-from ...analysis.root_cause.reading import IncidentReading
-from ...domain.telemetry import from_epoch
-from ...domain.telemetry_summary import FactItem, FactOrigin, item_id
-from ...domain.texts.wording import as_sentence, full_stop
-from ..investigation.hosts.sections import notable_facts
-from ..investigation.operations import compared_operations
-from ..masking import Masks
+from incident_commander.core.diagnosis.telemetry_summary import FactItem, FactOrigin, item_id
+from incident_commander.core.telemetry import from_epoch
+from incident_commander.core.texts.wording import as_sentence, full_stop
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+from incident_commander.llm.investigation.briefing.operations import compared_operations
+from incident_commander.llm.masking import Masks
+from incident_commander.platforms.hosts.tools.sections import notable_facts
+
 from .links import operation_link
 from .texts import shown
 from .weights import DEFECT_WEIGHT, ERROR_WEIGHT, ROUTINE_WEIGHT

@@ -4,9 +4,9 @@ import re
 from collections.abc import Iterable, Iterator
 from urllib.parse import unquote, urlsplit
 
-from ...domain.telemetry import Change, LogRecord, MetricSeries, Span, Window, from_epoch
-from ...domain.telemetry_summary import Item
-from ..masking import Masks
+from incident_commander.core.diagnosis.telemetry_summary import Item
+from incident_commander.core.telemetry import Change, LogRecord, MetricSeries, Span, Window, from_epoch
+from incident_commander.llm.masking import Masks
 
 MAX_LINK_LENGTH = 8000
 """Servers and proxies commonly reject a longer URL."""

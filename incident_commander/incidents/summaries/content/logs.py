@@ -8,14 +8,15 @@ from itertools import pairwise
 
 import numpy as np
 
-from ...analysis.observations import Observation
-from ...domain.base import ServiceName
-from ...domain.telemetry import LogRecord, LogSummary, MetricTrace, Observations, Window
-from ...domain.telemetry_summary import LogItem, LogLine, LogTrend, item_id
-from ...domain.texts.redaction import redact
-from ..investigation.log_groups import MIN_QUIET, LogGroup, log_groups, text_of
-from ..investigation.telemetry_tools import in_turns
-from ..masking import Masks
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.telemetry_summary import LogItem, LogLine, LogTrend, item_id
+from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.telemetry import LogRecord, LogSummary, MetricTrace, Observations, Window
+from incident_commander.diagnosis.observations import Observation
+from incident_commander.llm.investigation.briefing.log_groups import MIN_QUIET, LogGroup, log_groups, text_of
+from incident_commander.llm.investigation.telemetry_tools import in_turns
+from incident_commander.llm.masking import Masks
+
 from .links import lines_link
 from .texts import shown
 from .weights import ERROR_WEIGHT, ROUTINE_WEIGHT, SILENCE_WEIGHT, SLIGHT_WEIGHT, explained_by

@@ -6,19 +6,26 @@ from itertools import islice
 
 import numpy as np
 
-from ...analysis.anomalies.deviations import clean
-from ...analysis.downsampling import downsampled
-from ...analysis.observations import Observation
-from ...analysis.root_cause.reading import IncidentReading
-from ...analysis.words import amount
-from ...domain.telemetry import AlertSignal, FloatArray, MetricSeries, MetricTrace, from_epoch
-from ...domain.telemetry_summary import MetricItem, item_id
-from ...domain.texts.redaction import redact
-from ...domain.texts.wording import date_time
-from ..investigation.changed_metrics import MetricChange, metric_changes
-from ..investigation.metric_lines import epoch_seconds, family_of, importance_of, is_date, named
-from ..investigation.telemetry_tools import in_turns
-from ..masking import Masks
+from incident_commander.core.diagnosis.telemetry_summary import MetricItem, item_id
+from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.telemetry import AlertSignal, FloatArray, MetricSeries, MetricTrace, from_epoch
+from incident_commander.core.texts.wording import date_time
+from incident_commander.diagnosis.anomalies.deviations import clean
+from incident_commander.diagnosis.downsampling import downsampled
+from incident_commander.diagnosis.observations import Observation
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+from incident_commander.diagnosis.words import amount
+from incident_commander.llm.investigation.briefing.changed_metrics import MetricChange, metric_changes
+from incident_commander.llm.investigation.briefing.metric_lines import (
+    epoch_seconds,
+    family_of,
+    importance_of,
+    is_date,
+    named,
+)
+from incident_commander.llm.investigation.telemetry_tools import in_turns
+from incident_commander.llm.masking import Masks
+
 from .links import series_link
 from .texts import shown
 from .weights import METRIC_WEIGHT, ROUTINE_WEIGHT, SLIGHT_WEIGHT, explained_by

@@ -4,15 +4,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from ...analysis.root_cause.reading import IncidentReading
-from ...domain.base import ServiceName
-from ...domain.findings import Diagnosis
-from ...domain.telemetry import Observations, Window, from_epoch
-from ...domain.telemetry_summary import Item, ServiceState, ServiceSummary, TelemetrySummary
-from ..investigation.coverage import true_gaps
-from ..investigation.onset import estimated_onset
-from ..investigation.overview import collected_by_kind
-from ..masking import Masks
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.diagnosis.telemetry_summary import Item, ServiceState, ServiceSummary, TelemetrySummary
+from incident_commander.core.telemetry import Observations, Window, from_epoch
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+from incident_commander.llm.investigation.briefing.coverage import true_gaps
+from incident_commander.llm.investigation.briefing.onset import estimated_onset
+from incident_commander.llm.investigation.briefing.overview import collected_by_kind
+from incident_commander.llm.masking import Masks
+
 from .clues import ranked_clues
 from .events import event_items
 from .facts import fact_items

@@ -1,6 +1,6 @@
 """Prepares untrusted text for a summary."""
 
-from ..masking import Masks
+from incident_commander.llm.masking import Masks
 
 MAX_TEXT_LENGTH = 600
 """The length at which a text is cut, so that one payload in a log line cannot fill the summary."""

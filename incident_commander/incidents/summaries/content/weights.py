@@ -1,11 +1,12 @@
 """Defines how much each sort of item counts as a clue, if the diagnosis has made no observation of it.
 
 The weights are on the scale of `Observation.strength`. They are lower than that of a stated reason, such as a full
-disk, and follow the weights of the similar kinds in `analysis/meaning/observation_kinds.toml`.
+disk, and follow the weights of the similar kinds in `diagnosis/meaning/observation_kinds.toml`.
 """
 
-from ...analysis.observations import Observation
-from ..masking import Masks
+from incident_commander.diagnosis.observations import Observation
+from incident_commander.llm.masking import Masks
+
 from .texts import shown
 
 DEFECT_WEIGHT = 0.6

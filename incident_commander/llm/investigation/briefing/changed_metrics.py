@@ -6,10 +6,11 @@ from datetime import datetime
 
 import numpy as np
 
-from ...analysis.observations import Observation
-from ...analysis.root_cause.reading import IncidentReading
-from ...analysis.words import sentence
-from ...domain.telemetry import MetricSeries, from_epoch
+from incident_commander.core.telemetry import MetricSeries, from_epoch
+from incident_commander.diagnosis.observations import Observation
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+from incident_commander.diagnosis.words import sentence
+
 from .metric_lines import (
     LEAD_SECONDS,
     change_of,

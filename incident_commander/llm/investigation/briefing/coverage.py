@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from ...domain.telemetry import Gap, Observations, Signal, from_epoch
-from ...domain.texts.stored_reasons import lacks_source
+from incident_commander.core.telemetry import Gap, Observations, Signal, from_epoch
+from incident_commander.core.texts.stored_reasons import lacks_source
 
 SAMPLED_LOGS = "Counts marked 'in a sample' are lower than the true counts, and a sample can miss a rare line."
 SAMPLED_TRACES = "Traces are a sample that may favour failed and slow requests, so their counts are not true rates."

@@ -5,10 +5,10 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from ...analysis.logs.patterns import templates_of
-from ...analysis.logs.templates import Template
-from ...domain.base import ServiceName
-from ...domain.telemetry import LogRecord, Observations, Window, from_epoch
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import LogRecord, Observations, Window, from_epoch
+from incident_commander.diagnosis.logs.patterns import templates_of
+from incident_commander.diagnosis.logs.templates import Template
 
 PREFIX = r"\S+ \w+ \([^)]*\) "
 """Matches the component, the level and the counts in front of a message."""

@@ -7,8 +7,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice, pairwise
 
-from ...domain.telemetry import LogRecord
-from ..masking import Masks
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.llm.masking import Masks
+
 from .log_groups import LogGroup
 
 _WORD = re.compile(r"""[^\s"'(),;\[\]{}<>?&]+""")

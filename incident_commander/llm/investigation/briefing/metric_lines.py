@@ -5,9 +5,9 @@ from datetime import datetime
 
 import numpy as np
 
-from ...analysis.words import amount
-from ...domain.base import ServiceName
-from ...domain.telemetry import FloatArray, MetricSeries, from_epoch
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import FloatArray, MetricSeries, from_epoch
+from incident_commander.diagnosis.words import amount
 
 LEAD_SECONDS = 180
 """A change that began at most this long before the onset still counts as a change at the onset."""

@@ -6,9 +6,10 @@ from datetime import datetime
 
 from pydantic import JsonValue
 
-from ...domain.account import AccountState, Resource
-from ...domain.cluster import ClusterState, Event, Object, Pod, service_name
-from .citations import Note
+from incident_commander.core.aws.account import AccountState, Resource
+from incident_commander.core.kubernetes import ClusterState, Event, Object, Pod, service_name
+
+from ..citations import Note
 
 _BOOKKEEPING = frozenset(("uid", "resourceVersion", "managedFields", "ownerReferences", "generation", "namespace"))
 _MOST_ALIKE = 2

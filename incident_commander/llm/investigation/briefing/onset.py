@@ -5,10 +5,15 @@ from datetime import datetime, timedelta
 
 import numpy as np
 
-from ...analysis.root_cause.reading import MAX_ALERT_DELAY_SECONDS, USUAL_ALERT_DELAY_SECONDS, IncidentReading
-from ...analysis.root_cause.resources import is_symptom
-from ...domain.base import ServiceName
-from ...domain.telemetry import MetricSeries, from_epoch
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import MetricSeries, from_epoch
+from incident_commander.diagnosis.root_cause.incident_reading import (
+    MAX_ALERT_DELAY_SECONDS,
+    USUAL_ALERT_DELAY_SECONDS,
+    IncidentReading,
+)
+from incident_commander.diagnosis.root_cause.resources import is_symptom
+
 from .log_groups import MIN_QUIET, LogGroup, log_groups
 from .metric_lines import value_text
 

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from statistics import median
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Span
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Span
 
 _MUCH_MORE = 2.0
 """The factor by which the failure rate or the median duration must increase to count as a change."""

@@ -5,26 +5,27 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from ...analysis.call_graph import CallGraph
-from ...analysis.changes.in_effect import changes_in_effect
-from ...analysis.root_cause.alerts import ReadAlert
-from ...analysis.root_cause.reading import IncidentReading
-from ...analysis.root_cause.traces.request_changes import request_changes
-from ...domain.base import ServiceName
-from ...domain.findings import Defect
-from ...domain.telemetry import Change, Observations
-from ...domain.texts.messages import some_of
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.telemetry import Change, Observations
+from incident_commander.core.texts.messages import some_of
+from incident_commander.diagnosis.call_graph import CallGraph
+from incident_commander.diagnosis.changes.in_effect import changes_in_effect
+from incident_commander.diagnosis.root_cause.alerts import ReadAlert
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+from incident_commander.diagnosis.root_cause.traces.request_changes import request_changes
+from incident_commander.platforms.hosts.tools.facts import machine_of
+from incident_commander.platforms.hosts.tools.sections import host_sections, notable_facts
+
+from ..citations import Section
+from ..telemetry_tools import change_lines, in_turns
 from .changed_metrics import metric_changes
-from .citations import Section
 from .coverage import SAMPLED_LOGS, SAMPLED_TRACES, beginnings, time_range, true_gaps
-from .hosts.facts import machine_of
-from .hosts.sections import host_sections, notable_facts
 from .log_groups import PREFIX, LogGroup, log_groups
 from .log_values import differences, differences_line
 from .metric_lines import levels
 from .onset import earlier_episodes, estimated_onset
 from .operations import compared_operations
-from .telemetry_tools import change_lines, in_turns
 
 _FAIR_SHARE = 5
 """The number of entries that one component gets in a section before all the others have had their turn."""

@@ -9,8 +9,9 @@ from dataclasses import dataclass, field
 from itertools import chain, count, islice
 from typing import TYPE_CHECKING
 
-from ....domain.base import JsonObject
-from ....domain.texts.messages import some_of
+from incident_commander.core.base import JsonObject
+from incident_commander.core.texts.messages import some_of
+
 from ..citations import LONGEST_LINE, MOST_LINES, Section
 from ..tools import Tool, ToolError
 from .schemas import TooLarge, one_line, plain_schema

@@ -4,7 +4,8 @@ from itertools import count
 
 from pydantic import JsonValue
 
-from ....domain.base import JsonObject
+from incident_commander.core.base import JsonObject
+
 from ..citations import printable
 
 MOST_PARTS, MOST_DEPTH = 200, 6

@@ -10,9 +10,9 @@ from typing import Annotated, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
-from ....domain.files.toml import Location, TomlFile
-from ....domain.settings import BadSettings
-from ....domain.texts.env_file import env_values
+from incident_commander.core.files.env_file import env_values
+from incident_commander.core.files.toml import Location, TomlFile
+from incident_commander.core.settings import BadSettings
 
 MOST_SERVERS = 8
 _VARIABLE = re.compile(r"\$\{(\w+)\}")

@@ -11,8 +11,9 @@ from uuid import uuid4
 from mcp.types import Tool as Declared
 from strands.tools.mcp import MCPClient
 
-from ....domain.base import JsonObject
-from ...masking import Masks
+from incident_commander.core.base import JsonObject
+from incident_commander.llm.masking import Masks
+
 from ..citations import printable
 from ..tools import ToolError
 from .servers_file import McpServer

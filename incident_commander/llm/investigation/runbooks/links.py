@@ -12,8 +12,9 @@ from urllib.parse import unquote
 
 import httpx
 
-from ....domain.alert import SEVERITIES, Alert
-from ....domain.settings import BadSettings, Settings
+from incident_commander.core.alert import SEVERITIES, Alert
+from incident_commander.core.settings import BadSettings, Settings
+
 from ..citations import Section, printable
 from .pages import page_lines
 

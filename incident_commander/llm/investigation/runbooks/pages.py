@@ -9,7 +9,8 @@ from html.parser import HTMLParser
 
 from markdown_it import MarkdownIt
 
-from ....domain.files.text import plain_text
+from incident_commander.core.files.text import plain_text
+
 from ..citations import LONGEST_LINE
 
 LONGEST_MARKDOWN = 250_000

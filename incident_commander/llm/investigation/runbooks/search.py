@@ -8,13 +8,14 @@ from pathlib import Path
 
 from pydantic import BaseModel, Field
 
-from ....domain.alert import Alert
-from ....domain.reasoning import Asked, Passage
-from ....domain.usage import Usage
-from ...library import best, runbooks
-from ...ports import Retriever
-from ...reasoner import LOCAL
-from ...vectors import words
+from incident_commander.core.alert import Alert
+from incident_commander.core.llm.requests import Asked, Passage
+from incident_commander.core.llm.usage import Usage
+from incident_commander.llm.ports import Retriever
+from incident_commander.llm.reasoner import LOCAL
+from incident_commander.llm.retrieval.library import best, runbooks
+from incident_commander.llm.retrieval.vectors import words
+
 from ..citations import Section
 from ..tools import Tool, ToolError
 from .pages import short_lines

@@ -5,10 +5,11 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from ....access.rights import Forbidden
-from ....domain.absence import DIRECT_PAGES, AgreedCover
-from ...routes.routing import Routing
-from ...schedules.wording import people_text
+from incident_commander.core.access.rights import Forbidden
+from incident_commander.core.oncall.absence import DIRECT_PAGES, AgreedCover
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.schedules.wording import people_text
+
 from ..changes import Comparison
 from ..outlook import snapshot
 from ..overrides import known_name

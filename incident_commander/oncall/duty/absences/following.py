@@ -4,7 +4,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ...routes.routing import Routing
+from incident_commander.oncall.routes.routing import Routing
+
 from ..roster import OnCall
 from .messages import Letter, request_for_cover, still_on_call
 from .shifts import AbsentShift, colleagues_to_ask, uncovered_shifts

@@ -6,8 +6,9 @@ from datetime import datetime
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
-from ....domain.absence import Absence
-from ...schedules.wording import people_text, period_text
+from incident_commander.core.oncall.absence import Absence
+from incident_commander.oncall.schedules.wording import people_text, period_text
+
 from ..changes import ShiftChange
 from ..roster import OnCall
 from ..shift_notices import MAX_LISTED

@@ -7,12 +7,13 @@ from zoneinfo import ZoneInfo
 
 from pydantic import Field
 
-from ....access import Operator
-from ....access.form_fields import Line, Name
-from ....access.rights import Forbidden
-from ....domain.base import UtcDatetime, Value
-from ...routes.routing import Routing
-from ...schedules.model import Day, Zone
+from incident_commander.core.access import Operator
+from incident_commander.core.access.form_fields import Line, Name
+from incident_commander.core.access.rights import Forbidden
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.schedules.model import Day, Zone
+
 from ..overrides import BadOverride
 
 MAX_ABSENCES = 1000

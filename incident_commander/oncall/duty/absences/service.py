@@ -5,11 +5,12 @@ from collections.abc import Callable, Collection, Sequence
 from datetime import datetime, timedelta
 from typing import TypeVar
 
-from ....domain.absence import COVER_REMOVED
-from ....domain.event import INSTALLATION, EventKind
-from ....store import Database, Unit
-from ....store.manual_changes import append
-from ...service import Notifications
+from incident_commander.core.event import INSTALLATION, EventKind
+from incident_commander.core.oncall.absence import COVER_REMOVED
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.manual_changes import append
+from incident_commander.oncall.service import Notifications
+
 from ..changes import require_confirmation
 from ..outlook import snapshot
 from ..overrides import Overrides

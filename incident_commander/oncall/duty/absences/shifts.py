@@ -3,13 +3,14 @@
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 
-from ....domain.absence import DIRECT_PAGES, Absence
-from ....domain.base import UtcDatetime, Value
-from ...routes.routing import Routing
-from ...routes.routing_file import RoutingFile
-from ...schedules.shifts import AHEAD
-from ...schedules.turns import Turn, segments, turns_within
-from ...schedules.wording import people_text
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.oncall.absence import DIRECT_PAGES, Absence
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.routes.routing_file import RoutingFile
+from incident_commander.oncall.schedules.shifts import AHEAD
+from incident_commander.oncall.schedules.turns import Turn, segments, turns_within
+from incident_commander.oncall.schedules.wording import people_text
+
 from ..roster import OnCall
 from .requests import MAX_ASKED
 from .stored import StoredAbsence

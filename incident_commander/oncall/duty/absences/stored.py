@@ -5,9 +5,10 @@ from datetime import datetime
 
 from pydantic import TypeAdapter
 
-from ....domain.absence import Absence
-from ....domain.base import JsonObject, UtcDatetime, Value
-from ....store import Unit
+from incident_commander.core.base import JsonObject, UtcDatetime, Value
+from incident_commander.core.oncall.absence import Absence
+from incident_commander.core.store import Unit
+
 from ..stored_overrides import KEPT
 
 _NAME = "on-call absences"

@@ -1,8 +1,9 @@
 """Converts a rule's conditions to those of a route, which ignores letter case by default."""
 
-from ....domain.hours import DAYS, weekly_hours
-from ....domain.matchers import MOST_MATCHERS, LabelMatcher, parse_matchers
-from ....paging.routes.documents import Document
+from incident_commander.core.oncall.matchers import MOST_MATCHERS, LabelMatcher, parse_matchers
+from incident_commander.core.utilities.hours import DAYS, weekly_hours
+from incident_commander.oncall.routes.documents import Document
+
 from ..model import Condition, Rule, Window
 from ..sources.conditions import escaped
 from ..sources.times import DAY_MINUTES, WEEK_MINUTES

@@ -2,8 +2,9 @@
 
 from collections.abc import Mapping, Sequence
 
-from ....domain.texts.toml_text import nearest
-from ....paging.routes.routing_file import RoutingError
+from incident_commander.core.files.toml_text import nearest
+from incident_commander.oncall.routes.routing_file import RoutingError
+
 from ..model import Finding, Person
 from .merging import MAX_NAMED, Merge, folded
 

@@ -6,9 +6,10 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from itertools import pairwise
 
-from ....paging.routes.documents import Document
-from ....paging.routes.routing_file import DEFAULT_WAIT_MINUTES, MAX_WAIT_MINUTES, MIN_WAIT_MINUTES
-from ...routes_editor import LONGEST_NAME
+from incident_commander.oncall.routes.documents import Document
+from incident_commander.oncall.routes.editor import LONGEST_NAME
+from incident_commander.oncall.routes.routing_file import DEFAULT_WAIT_MINUTES, MAX_WAIT_MINUTES, MIN_WAIT_MINUTES
+
 from ..model import Escalation, Finding, Target
 from .merging import Merge, readable
 from .targets import Targets

@@ -8,8 +8,9 @@ from urllib.parse import quote
 
 from pydantic import ValidationError
 
-from ....ingest.opsgenie.definitions import Definition
-from ....ingest.opsgenie.imported_heartbeats import ImportedHeartbeat
+from incident_commander.alerts.opsgenie.definitions import Definition
+from incident_commander.alerts.opsgenie.imported_heartbeats import ImportedHeartbeat
+
 from ..model import Finding, Heartbeat, Organisation
 
 _PRIORITIES = {"critical": "P1", "high": "P2", "medium": "P3", "low": "P4"}

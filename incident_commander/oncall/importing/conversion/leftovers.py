@@ -2,7 +2,8 @@
 
 from collections.abc import Collection, Iterable
 
-from ....paging.routes.documents import Document
+from incident_commander.oncall.routes.documents import Document
+
 from ..model import Finding
 from .merging import KINDS, ORIGIN, Merge, names_in
 

@@ -4,7 +4,7 @@ import hashlib
 import json
 from typing import Literal
 
-from ....domain.base import Value
+from incident_commander.core.base import Value
 
 Changed = Literal["nowhere", "here", "there", "both"]
 """Where an entry was changed since the last import: in Incident Commander, in the old tool, or in both."""

@@ -6,9 +6,10 @@ from collections import Counter
 from collections.abc import Callable, Collection
 from typing import Literal
 
-from ....paging.routes.documents import Document, plain
-from ....paging.routes.routing_file import Person
-from ...routes_editor import LONGEST_NAME
+from incident_commander.oncall.routes.documents import Document, plain
+from incident_commander.oncall.routes.editor import LONGEST_NAME
+from incident_commander.oncall.routes.routing_file import Person
+
 from ..model import Finding
 from .memory import Memory, Versions
 

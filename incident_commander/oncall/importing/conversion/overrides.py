@@ -5,9 +5,10 @@ from collections.abc import Collection, Sequence
 from datetime import datetime
 from typing import NamedTuple
 
-from ....domain.override import Override
-from ....domain.texts.wording import counted
-from ....paging.on_call.stored_overrides import MAX_OVERRIDES, room_for_overrides
+from incident_commander.core.oncall.override import Override
+from incident_commander.core.texts.wording import counted
+from incident_commander.oncall.duty.stored_overrides import MAX_OVERRIDES, room_for_overrides
+
 from ..model import Finding
 from .merging import ORIGIN
 from .plan import ImportPlan

@@ -6,10 +6,11 @@ from contextlib import suppress
 from datetime import timedelta
 from itertools import pairwise
 
-from ....domain.texts.messages import some_of
-from ....paging.channels.addresses import BadAddress, checked_address
-from ....paging.routes.documents import Document
-from ....paging.routes.routing_file import MAX_WAIT_MINUTES
+from incident_commander.core.texts.messages import some_of
+from incident_commander.oncall.channels.addresses import BadAddress, checked_address
+from incident_commander.oncall.routes.documents import Document
+from incident_commander.oncall.routes.routing_file import MAX_WAIT_MINUTES
+
 from ..model import Finding, Person
 from .confirmed_pairs import describe_namesakes
 from .merging import MAX_NAMED, ORIGIN, Merge, folded, names_of, readable

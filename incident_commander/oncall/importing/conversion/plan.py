@@ -4,9 +4,10 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from ....domain.override import Override
-from ....paging.routes.documents import PLACEHOLDER, Document, document_of, routes_of, with_urls
-from ....paging.routes.routing_file import RoutingError, RoutingFile
+from incident_commander.core.oncall.override import Override
+from incident_commander.oncall.routes.documents import PLACEHOLDER, Document, document_of, routes_of, with_urls
+from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile
+
 from ..model import Finding, Organisation, Target
 from .escalations import Timeline, steps_of
 from .leftovers import settle_leftovers

@@ -4,9 +4,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 
-from ....domain.phone_numbers import comparison_key, normalise_number
-from ....paging.channels.addresses import BadAddress, address_in
-from ....paging.routes.documents import Document
+from incident_commander.core.oncall.phone_numbers import comparison_key, normalise_number
+from incident_commander.oncall.channels.addresses import BadAddress, address_in
+from incident_commander.oncall.routes.documents import Document
+
 from ..model import Person
 from .confirmed_pairs import apply_pairs
 from .merging import ORIGIN, Merge, folded, names_of, readable

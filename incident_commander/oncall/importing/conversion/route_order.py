@@ -4,9 +4,10 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
 
-from ....domain.texts.messages import some_of
-from ....paging.routes.documents import Document, plain
-from ....paging.routes.routing_file import Route
+from incident_commander.core.texts.messages import some_of
+from incident_commander.oncall.routes.documents import Document, plain
+from incident_commander.oncall.routes.routing_file import Route
+
 from ..model import Finding
 from .escalations import MAX_ESCALATIONS_AT_ONCE
 from .memory import digest

@@ -3,9 +3,10 @@
 from collections import Counter
 from collections.abc import Iterator, Mapping
 
-from ....domain.texts.messages import some_of
-from ....paging.routes.documents import Document
-from ....paging.routes.routing_file import MAX_ROUTE_NAME_CHARACTERS
+from incident_commander.core.texts.messages import some_of
+from incident_commander.oncall.routes.documents import Document
+from incident_commander.oncall.routes.routing_file import MAX_ROUTE_NAME_CHARACTERS
+
 from ..model import Finding, Organisation, Rule
 from .conditions import conditions_of, expressible
 from .escalations import Timeline, first_responders, steps_of, timeline_of

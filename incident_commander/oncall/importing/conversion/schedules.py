@@ -7,11 +7,12 @@ from zoneinfo import ZoneInfo
 
 from pydantic import ValidationError
 
-from ....domain.override import Override
-from ....domain.texts.wording import counted
-from ....paging.routes.documents import Document
-from ....paging.schedules.model import MOST_LAYERS, Layer, Schedule
-from ....paging.schedules.wording import time_text
+from incident_commander.core.oncall.override import Override
+from incident_commander.core.texts.wording import counted
+from incident_commander.oncall.routes.documents import Document
+from incident_commander.oncall.schedules.model import MOST_LAYERS, Layer, Schedule
+from incident_commander.oncall.schedules.wording import time_text
+
 from .. import model
 from ..sources.source import COMPARED_PERIOD
 from .schedules_gaps import gaps_of_deleted_users, has_planned_gaps

@@ -4,7 +4,8 @@ from collections.abc import Collection, Sequence
 from datetime import datetime, timedelta
 from itertools import groupby
 
-from ....paging.schedules.turns import Cover, segments
+from incident_commander.oncall.schedules.turns import Cover, segments
+
 from ..model import Override, Rotation
 from .schedules_readings import shifts_of
 

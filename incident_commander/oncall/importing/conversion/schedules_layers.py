@@ -4,10 +4,11 @@ from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
-from ....domain.hours import DAYS
-from ....paging.routes.documents import Document
-from ....paging.schedules.model import ROTATION_UNITS
-from ....paging.schedules.shifts import BEHIND
+from incident_commander.core.utilities.hours import DAYS
+from incident_commander.oncall.routes.documents import Document
+from incident_commander.oncall.schedules.model import ROTATION_UNITS
+from incident_commander.oncall.schedules.shifts import BEHIND
+
 from ..model import Rotation, Window
 from ..sources.times import DAY_MINUTES, WEEK_MINUTES
 

@@ -6,10 +6,11 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from itertools import zip_longest
 
-from ....domain.override import Override
-from ....paging.schedules.model import LONGEST_TURN, Schedule
-from ....paging.schedules.rotation import rotation_covers
-from ....paging.schedules.turns import Cover, segments
+from incident_commander.core.oncall.override import Override
+from incident_commander.oncall.schedules.model import LONGEST_TURN, Schedule
+from incident_commander.oncall.schedules.rotation import rotation_covers
+from incident_commander.oncall.schedules.turns import Cover, segments
+
 from .. import model
 from .schedules_layers import layer_of
 

@@ -6,9 +6,10 @@ from datetime import datetime, timedelta
 from itertools import chain
 from zoneinfo import ZoneInfo
 
-from ....paging.schedules.model import Schedule
-from ....paging.schedules.rotation import rotation_covers
-from ....paging.schedules.turns import Cover, segments
+from incident_commander.oncall.schedules.model import Schedule
+from incident_commander.oncall.schedules.rotation import rotation_covers
+from incident_commander.oncall.schedules.turns import Cover, segments
+
 from ..model import Rotation, Shift
 from .schedules_layers import UNUSABLE, layer_of
 

@@ -3,9 +3,10 @@
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 
-from ....domain.override import Override
-from ....paging.routes.documents import PLACEHOLDER, Document, plain
-from ....paging.schedules.model import Schedule as OurSchedule
+from incident_commander.core.oncall.override import Override
+from incident_commander.oncall.routes.documents import PLACEHOLDER, Document, plain
+from incident_commander.oncall.schedules.model import Schedule as OurSchedule
+
 from ..model import Finding, Organisation, Schedule, Target, Team
 from .merging import CALENDARS, ORIGIN, Merge, readable
 from .schedules import FILL_TURNS, convert_schedule

@@ -4,7 +4,8 @@ import re
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from ....domain.matchers import LONGEST_MATCHER, LabelMatcher, expression
+from incident_commander.core.oncall.matchers import LONGEST_MATCHER, LabelMatcher, expression
+
 from ..model import Condition
 
 UNKNOWN_ESCALATION = "unknown"

@@ -4,8 +4,9 @@ import re
 from collections.abc import Iterable
 from datetime import timedelta
 
-from ....domain.phone_numbers import PHONE_PATTERN
-from ....domain.texts.wording import counted
+from incident_commander.core.oncall.phone_numbers import PHONE_PATTERN
+from incident_commander.core.texts.wording import counted
+
 from ..model import Contact, Finding
 
 _SIGNIFICANT_ZERO = ("39", "225", "229", "241", "242", "378", "379")

@@ -3,11 +3,12 @@
 import httpx
 from pydantic import SecretStr
 
-from ...aws import Account
-from ...aws.accounts import Accounts, WrongAccount
-from ...domain.ports import Clock
-from ...store import Database
-from ..catalogue import Catalogue
+from incident_commander.core.aws.sdk import Account
+from incident_commander.core.aws.sdk.accounts import Accounts, WrongAccount
+from incident_commander.core.ports import Clock
+from incident_commander.core.store import Database
+from incident_commander.fixes.catalogue import Catalogue
+
 from .executor import UNDO, AwsExecutor
 from .operation import Impossible
 from .permissions import permissions_in, statements_in

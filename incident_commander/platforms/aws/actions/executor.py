@@ -7,14 +7,15 @@ from datetime import timedelta
 import httpx
 from pydantic import SecretStr
 
-from ...aws import AwsError
-from ...aws.accounts import Accounts, WrongAccount
-from ...domain.execution import Execution
-from ...domain.plan import Action, ActionName
-from ...domain.ports import ActionFailed, Clock, OutcomeUnknown
-from ...store import Database
-from ..catalogue import Catalogue
-from ..journal import POLL, TRACE_WITHIN, UNDO, JournalExecutor, Prepared
+from incident_commander.core.aws.sdk import AwsError
+from incident_commander.core.aws.sdk.accounts import Accounts, WrongAccount
+from incident_commander.core.fixes.execution import Execution
+from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.core.ports import ActionFailed, Clock, OutcomeUnknown
+from incident_commander.core.store import Database
+from incident_commander.fixes.catalogue import Catalogue
+from incident_commander.fixes.journal import POLL, TRACE_WITHIN, UNDO, JournalExecutor, Prepared
+
 from .operation import Impossible, Task
 from .operations.settings import RestoreSetting
 from .resources import AnyResource

@@ -14,15 +14,15 @@ from typing import Annotated, ClassVar, Generic, Protocol, Self, TypeVar
 
 from pydantic import StringConstraints, model_validator
 
-from ...aws import Aws, NotFound
-from ...domain.base import JsonObject, ServiceName, Value
-from ...domain.findings import Cure
-from ...domain.plan import Action, ActionName, Argument
-from ..catalogue import Means
-from ..journal import Impossible as Impossible
-from ..journal import Progress as Progress
-from ..journal import Running
-from ..settings import permission_for, setting_groups
+from incident_commander.core.aws.sdk import Aws, NotFound
+from incident_commander.core.base import JsonObject, ServiceName, Value
+from incident_commander.core.diagnosis.findings import Cure
+from incident_commander.core.fixes.plan import Action, ActionName, Argument
+from incident_commander.fixes.catalogue import Means
+from incident_commander.fixes.journal import Impossible as Impossible
+from incident_commander.fixes.journal import Progress as Progress
+from incident_commander.fixes.journal import Running
+from incident_commander.fixes.settings import permission_for, setting_groups
 
 Name = Annotated[str, StringConstraints(min_length=1, max_length=300)]
 

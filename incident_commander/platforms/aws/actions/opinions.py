@@ -2,14 +2,22 @@
 
 from datetime import timedelta
 
-from ..analysis.anomalies.deviations import deviations_seen
-from ..analysis.call_graph import call_graph
-from ..domain.base import ServiceName
-from ..domain.findings import Cure, Defect
-from ..domain.texts.wording import listed, setting_value
-from .case import Case
-from .cures import DOUBTFUL, MAX_DEFECT_AGE, PLAUSIBLE, SHOWN, defects_seen, resource_of, target_of
-from .preference import Rating
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Cure, Defect
+from incident_commander.core.texts.wording import listed, setting_value
+from incident_commander.diagnosis.anomalies.deviations import deviations_seen
+from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.cures import (
+    DOUBTFUL,
+    MAX_DEFECT_AGE,
+    PLAUSIBLE,
+    SHOWN,
+    defects_seen,
+    resource_of,
+    target_of,
+)
+from incident_commander.fixes.agents.preference import Rating
 
 _MAX_CHANGE_DELAY = timedelta(minutes=10)
 """A change that was made more than this long after an incident began did not cause the incident."""

@@ -3,12 +3,13 @@
 from collections.abc import Iterator
 from pathlib import Path
 
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
-from ...domain.permission import Permission, Statement, Where, merged
-from ...domain.plan import ActionName
-from ..catalogue import Catalogue, Means
-from ..settings import SettingGroup, setting_groups
+from incident_commander.core.aws.permission import Permission, Statement, Where, merged
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.fixes.catalogue import Catalogue, Means
+from incident_commander.fixes.settings import SettingGroup, setting_groups
+
 from .operation import Resource
 from .operations.auto_scaling import ScalableTarget
 from .resources import AnyResource

@@ -12,14 +12,15 @@ from typing import Self
 
 from pydantic import model_validator
 
-from ...aws import Account
-from ...aws.listed import Listed
-from ...domain.base import ServiceName, Value
-from ...domain.files.toml import TomlFile
-from ...domain.findings import Cure
-from ...domain.permission import Where
-from ...domain.plan import Action, ActionName
-from ..settings import setting_named
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.aws.sdk import Account
+from incident_commander.core.aws.sdk.listed import Listed
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.findings import Cure
+from incident_commander.core.files.toml import TomlFile
+from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.fixes.settings import setting_named
+
 from .operation import Resource
 from .operations.firewall import WafRule
 from .resources import AnyResource

@@ -3,9 +3,10 @@
 import httpx
 from pydantic import SecretStr
 
-from ...aws import Aws
-from ...domain.plan import ActionName
-from ..catalogue import Means
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.fixes.catalogue import Means
+
 from .operation import Resource, Task
 from .webhook import RunWebhook, Webhook
 

@@ -16,9 +16,20 @@ from typing import Annotated, ClassVar, Literal, get_args
 import httpx
 from pydantic import AfterValidator, BaseModel, Field, SecretStr, ValidationError
 
-from ...aws import AwsError, BadAnswer, Denied, NoAnswer, NotFound, Rejected, ServerFault, Throttled, Unreachable
-from ...domain.base import JsonObject, canonical_json
-from ...domain.plan import Action, ActionName
+from incident_commander.core.aws.sdk import (
+    AwsError,
+    BadAnswer,
+    Denied,
+    NoAnswer,
+    NotFound,
+    Rejected,
+    ServerFault,
+    Throttled,
+    Unreachable,
+)
+from incident_commander.core.base import JsonObject, canonical_json
+from incident_commander.core.fixes.plan import Action, ActionName
+
 from .operation import Call, Impossible, Name, Operations, Progress, Resource
 
 KEY_HEADER = "Idempotency-Key"

@@ -10,10 +10,11 @@ from datetime import datetime
 
 from pydantic import ValidationError
 
-from ....domain.metric_periods import MINUTE_SECONDS, period_of
+from incident_commander.core.aws.metric_periods import MINUTE_SECONDS, period_of
+
 from ..resource_types import RESOURCE_TYPES
 from ..resource_types.document import Document
-from ..segments import Segment
+from ..telemetry.segments import Segment
 from .results import MetricTiming
 
 MIN_VALUES_FOR_TIMING = 6

@@ -4,13 +4,14 @@ from collections.abc import Iterator, Mapping
 
 from pydantic import ValidationError
 
-from ....aws import AwsError, BadAnswer, Denied, NoAnswer, NoCredentials, NotFound, Unreachable
-from ....aws.errors import KNOWN_CODES
-from ....aws.shapes import ANY_KEY
-from ..permissions import TELEMETRY_ACTIONS
-from ..place import iam_action
+from incident_commander.core.aws.sdk import AwsError, BadAnswer, Denied, NoAnswer, NoCredentials, NotFound, Unreachable
+from incident_commander.core.aws.sdk.errors import KNOWN_CODES
+from incident_commander.core.aws.sdk.shapes import ANY_KEY
+
 from ..resource_types import all_reads
 from ..resource_types.document import UnexpectedAnswer
+from ..telemetry.permissions import TELEMETRY_ACTIONS
+from ..telemetry.place import iam_action
 from .contents import CONTENT_FIELDS
 from .observing import Observed
 from .results import FieldCount, Finding, Mismatch, Outcome, ReadCheck

@@ -10,13 +10,14 @@ from botocore.awsrequest import AWSResponse  # type: ignore[import-untyped]
 from botocore.model import OperationModel  # type: ignore[import-untyped]
 from pydantic import BaseModel
 
-from ....aws import Account, Aws, AwsError, Handlers
-from ....aws.shapes import Fields, field_names, is_foreign_json
-from ....domain.permission import Where
-from ..pacing import Pacer
-from ..place import LIMITS, Place
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.aws.sdk import Account, Aws, AwsError, Handlers
+from incident_commander.core.aws.sdk.shapes import Fields, field_names, is_foreign_json
+
 from ..resource_types.document import Document, UnexpectedAnswer
-from ..state.documents import as_json, evaluated
+from ..telemetry.pacing import Pacer
+from ..telemetry.place import LIMITS, Place
+from ..telemetry.state.documents import as_json, evaluated
 from .contents import CONTENT_CHECKS
 from .results import Finding
 

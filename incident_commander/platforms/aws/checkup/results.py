@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from importlib.metadata import version
 from typing import Literal
 
-from ....domain.base import JsonObject, Value
-from ....domain.metric_periods import MAX_DELAY_SECONDS
-from ....domain.release import RELEASE
+from incident_commander.core.aws.metric_periods import MAX_DELAY_SECONDS
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.release import RELEASE
 
 Outcome = Literal["passed", "denied", "skipped", "unexpected"]
 Mismatch = Literal[

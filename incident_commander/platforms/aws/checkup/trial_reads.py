@@ -7,24 +7,25 @@ from contextlib import suppress
 from datetime import timedelta
 from itertools import chain, zip_longest
 
-from ....aws import Account, AwsError
-from ....domain.base import utc_now
-from ....domain.ports import SourceUnavailable
-from ....domain.telemetry import Window
-from ..alarms import AlarmHistory
-from ..cloudwatch import CloudWatchMetrics
-from ..deployments import codedeploy_changes
-from ..firing_alarms import firing_alarms
-from ..health import health_changes
-from ..inventory import InventoryCache
-from ..listing import Lister, WantedStatistic
-from ..logs import CloudWatchLogs
-from ..rds.findings import events
-from ..rds.load import load_findings
-from ..readings import Readings
-from ..state.sampling import describe_one_of_each
-from ..trail import Trail
-from ..xray import ServiceGraph, XRayTraces
+from incident_commander.core.aws.sdk import Account, AwsError
+from incident_commander.core.base import utc_now
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Window
+
+from ..telemetry.alarms.firing import firing_alarms
+from ..telemetry.alarms.state_changes import AlarmHistory
+from ..telemetry.deployments import codedeploy_changes
+from ..telemetry.health import health_changes
+from ..telemetry.inventory import InventoryCache
+from ..telemetry.logs import CloudWatchLogs
+from ..telemetry.metrics.cloudwatch import CloudWatchMetrics
+from ..telemetry.metrics.listing import Lister, WantedStatistic
+from ..telemetry.metrics.readings import Readings
+from ..telemetry.rds.findings import events
+from ..telemetry.rds.load import load_findings
+from ..telemetry.state.sampling import describe_one_of_each
+from ..telemetry.trail import Trail
+from ..telemetry.xray import ServiceGraph, XRayTraces
 from .contents import metric_timings
 from .judging import judged, judged_reads
 from .observing import ObservedPlace, Observer

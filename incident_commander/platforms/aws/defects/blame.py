@@ -3,10 +3,11 @@
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
-from ...domain.account import Edit, Resource
-from ...domain.api_calls import edits_text
-from ...domain.telemetry import Change
-from ...domain.texts.secret_patterns import HIDDEN
+from incident_commander.core.aws.account import Edit, Resource
+from incident_commander.core.aws.api_calls import edits_text
+from incident_commander.core.privacy.secret_patterns import HIDDEN
+from incident_commander.core.telemetry import Change
+
 from .change_content import edits_of, growth_of, may_be_repeated, only_sets_harmless_values
 from .removed_parts import removes_unused_part
 from .signatures import Signature

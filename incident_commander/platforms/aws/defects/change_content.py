@@ -7,10 +7,10 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from ...domain.account import Edit
-from ...domain.api_calls import removal_by
-from ...domain.telemetry import Change
-from ...domain.texts.secret_patterns import HIDDEN
+from incident_commander.core.aws.account import Edit
+from incident_commander.core.aws.api_calls import removal_by
+from incident_commander.core.privacy.secret_patterns import HIDDEN
+from incident_commander.core.telemetry import Change
 
 CODE = re.compile(r"image$|CodeSha256|FunctionVersion")
 """Matches the settings that hold code. The rules about releases judge those."""

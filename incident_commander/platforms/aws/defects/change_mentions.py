@@ -4,10 +4,11 @@ import re
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 
-from ...domain.account import Edit, Resource
-from ...domain.base import ServiceName
-from ...domain.identifiers import mentioned_names
-from ...domain.telemetry import Change
+from incident_commander.core.aws.account import Edit, Resource
+from incident_commander.core.aws.identifiers import mentioned_names
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change
+
 from .logged_errors import LoggedError
 from .named_resources import UNREAD_KIND
 from .view import Account

@@ -2,7 +2,8 @@
 
 from typing import Literal
 
-from ...domain.account import Resource
+from incident_commander.core.aws.account import Resource
+
 from .signatures import signatures
 
 Condition = Literal["failing", "changing", "healthy", "unknown"]

@@ -2,10 +2,11 @@
 
 from dataclasses import replace
 
-from ...domain.base import ServiceName
-from ..clues import Clue
-from ..defects.checking import run_checks
-from ..defects.detected import CERTAIN, PROBABLE, DetectedDefect
+from incident_commander.core.base import ServiceName
+from incident_commander.diagnosis.clues import Clue
+from incident_commander.diagnosis.defects.checking import run_checks
+from incident_commander.diagnosis.defects.detected import CERTAIN, PROBABLE, DetectedDefect
+
 from .checks import CHECKS
 from .checks.changes import changed_setting
 from .checks.refusals import refused_request

@@ -4,10 +4,11 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from ...domain.account import Report, Resource
-from ...domain.base import ServiceName
-from ..clues import Clue
-from ..words import amount
+from incident_commander.core.aws.account import Report, Resource
+from incident_commander.core.base import ServiceName
+from incident_commander.diagnosis.clues import Clue
+from incident_commander.diagnosis.words import amount
+
 from .logged_errors import DETAIL, LoggedError
 from .reports import ReportedFailure, reported_failure
 from .signatures import Reach, Signature

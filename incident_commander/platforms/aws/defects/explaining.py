@@ -3,13 +3,21 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from ...domain.account import Resource
-from ...domain.base import ServiceName
-from ...domain.findings import Cure
-from ...domain.telemetry import from_epoch
-from ...domain.texts.wording import full_stop
-from ..clues import Clue
-from ..defects.detected import CERTAIN, POSSIBLE, PROBABLE, PROVEN, DetectedDefect, side_note_on_response
+from incident_commander.core.aws.account import Resource
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Cure
+from incident_commander.core.telemetry import from_epoch
+from incident_commander.core.texts.wording import full_stop
+from incident_commander.diagnosis.clues import Clue
+from incident_commander.diagnosis.defects.detected import (
+    CERTAIN,
+    POSSIBLE,
+    PROBABLE,
+    PROVEN,
+    DetectedDefect,
+    side_note_on_response,
+)
+
 from .blame import Blamed
 from .logged_errors import DETAIL
 from .placeholders import Placeholders

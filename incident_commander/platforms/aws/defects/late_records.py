@@ -3,9 +3,9 @@
 from collections.abc import Iterable
 from datetime import datetime
 
-from ...domain.findings import Diagnosis
-from ...domain.late_records import MAX_DELAY, LateRecords
-from ...domain.telemetry import Change, Observations
+from incident_commander.core.aws.late_records import MAX_DELAY, LateRecords
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.telemetry import Change, Observations
 
 
 def late_records_of(diagnosis: Diagnosis, seen: Observations, alerted_at: Iterable[datetime]) -> LateRecords | None:

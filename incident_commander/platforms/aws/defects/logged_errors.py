@@ -4,11 +4,12 @@ import re
 from collections.abc import Iterable, Sequence, Set
 from dataclasses import dataclass
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import LogRecord
-from ..clues import Clue
-from ..meaning.errors import excerpt_of, parse_error
-from ..words import quoted
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.diagnosis.clues import Clue
+from incident_commander.diagnosis.meaning.errors import excerpt_of, parse_error
+from incident_commander.diagnosis.words import quoted
+
 from .timing import BASELINE_SECONDS, LAG_SECONDS, LEAD_SECONDS
 
 Wanted = Set[str] | re.Pattern[str]

@@ -3,12 +3,13 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from ...domain.account import Report, Resource
-from ...domain.base import ServiceName
-from ...domain.findings import Cure, FaultKind
-from ..clues import Clue
-from ..defects.detected import LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
-from ..words import amount
+from incident_commander.core.aws.account import Report, Resource
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Cure, FaultKind
+from incident_commander.diagnosis.clues import Clue
+from incident_commander.diagnosis.defects.detected import LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
+from incident_commander.diagnosis.words import amount
+
 from .blame import Blamed, blamed_for_state
 from .condition import shortfall_of
 from .evidence import Evidence, evidence_for

@@ -9,11 +9,12 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 
-from ...domain.account import AccountState, ApiCall, Link, Resource
-from ...domain.api_calls import HEALTH, object_of
-from ...domain.base import ServiceName
-from ...domain.identifiers import mentioned_names, names_in, names_of
-from ...domain.telemetry import AlertSignal, Change, LogRecord
+from incident_commander.core.aws.account import AccountState, ApiCall, Link, Resource
+from incident_commander.core.aws.api_calls import HEALTH, object_of
+from incident_commander.core.aws.identifiers import mentioned_names, names_in, names_of
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import AlertSignal, Change, LogRecord
+
 from .logged_errors import frequent_errors
 
 UNREAD_KIND = "unread"

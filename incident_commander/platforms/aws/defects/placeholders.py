@@ -5,7 +5,8 @@ import shlex
 from collections.abc import Mapping
 from string import Formatter
 
-from ...domain.account import Resource
+from incident_commander.core.aws.account import Resource
+
 from .signatures import signatures
 from .view import Account
 

@@ -1,6 +1,6 @@
 """Quotes what AWS reports."""
 
-from ..words import quoted
+from incident_commander.diagnosis.words import quoted
 
 MAX_HEAD_CHARACTERS = 220
 """How much of the start of a long report is quoted."""

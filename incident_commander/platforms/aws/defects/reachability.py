@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network, ip_network
 
-from ...domain.account import AccountState, Resource, Rule
+from incident_commander.core.aws.account import AccountState, Resource, Rule
 
 _INTERNET = IPv4Network("0.0.0.0/0")
 _EPHEMERAL_PORT = 49152

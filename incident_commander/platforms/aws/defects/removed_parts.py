@@ -2,10 +2,11 @@
 
 import re
 
-from ...domain.account import Resource
-from ...domain.api_calls import removal_by
-from ...domain.identifiers import own_name
-from ...domain.telemetry import Change
+from incident_commander.core.aws.account import Resource
+from incident_commander.core.aws.api_calls import removal_by
+from incident_commander.core.aws.identifiers import own_name
+from incident_commander.core.telemetry import Change
+
 from .view import Account
 
 _MIN_NAME_CHARACTERS = 4

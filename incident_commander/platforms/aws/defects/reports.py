@@ -9,8 +9,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from ...domain.account import Report, Resource
-from ..clues import Clue
+from incident_commander.core.aws.account import Report, Resource
+from incident_commander.diagnosis.clues import Clue
+
 from .condition import condition_of
 from .quoting import quotation
 from .signatures import Signature, signatures

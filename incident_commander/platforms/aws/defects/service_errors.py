@@ -3,7 +3,7 @@
 import re
 from dataclasses import dataclass
 
-from ...domain.fault_kinds import FaultKind
+from incident_commander.core.diagnosis.fault_kinds import FaultKind
 
 MAX_TEXT_CHARACTERS = 3000
 """How much of each end of a log record is searched. A stack trace has the error at its start or its end."""

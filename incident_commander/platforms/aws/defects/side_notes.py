@@ -3,9 +3,10 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from ...domain.account import Resource
-from ...domain.base import ServiceName
-from ..defects.detected import CERTAIN, POSSIBLE, PROBABLE, DetectedDefect
+from incident_commander.core.aws.account import Resource
+from incident_commander.core.base import ServiceName
+from incident_commander.diagnosis.defects.detected import CERTAIN, POSSIBLE, PROBABLE, DetectedDefect
+
 from .checks.states import bad_state
 from .explaining import defect_of
 from .signatures import Signature

@@ -8,12 +8,12 @@ from typing import Literal
 
 from pydantic import field_validator
 
-from ...domain.account import Report, Resource
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
-from ...domain.findings import FaultKind
-from ...domain.texts.title_limit import MAX_TITLE_WORDS
-from ..meaning.observation_kinds import observation_kinds
+from incident_commander.core.aws.account import Report, Resource
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.texts.title_limit import MAX_TITLE_WORDS
+from incident_commander.diagnosis.meaning.observation_kinds import observation_kinds
 
 _TITLE_PLACEHOLDERS = {
     "service": 1,

@@ -2,10 +2,11 @@
 
 from dataclasses import dataclass, replace
 
-from ...domain.account import Resource
-from ...domain.account_fields import is_known_in_full
-from ...domain.findings import Cure
-from ..changes.overwriting import later_releases, overwritten_release, overwritten_setting
+from incident_commander.core.aws.account import Resource
+from incident_commander.core.aws.account_fields import is_known_in_full
+from incident_commander.core.diagnosis.findings import Cure
+from incident_commander.diagnosis.changes.overwriting import later_releases, overwritten_release, overwritten_setting
+
 from .blame import Blamed, release_of
 from .change_content import edits_of
 from .placeholders import Placeholders

@@ -6,15 +6,16 @@ from functools import cached_property
 from itertools import pairwise
 from statistics import mean
 
-from ...domain.account import AccountState, Resource
-from ...domain.base import ServiceName
-from ...domain.identifiers import words_in
-from ...domain.metric_periods import MAX_DELAY_SECONDS, MINUTE_SECONDS, period_of
-from ...domain.telemetry import Change, LogRecord
-from ..call_graph import reached_from
-from ..clues import Clue
-from ..first_symptoms import FirstSymptoms
-from ..words import amount
+from incident_commander.core.aws.account import AccountState, Resource
+from incident_commander.core.aws.identifiers import words_in
+from incident_commander.core.aws.metric_periods import MAX_DELAY_SECONDS, MINUTE_SECONDS, period_of
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change, LogRecord
+from incident_commander.diagnosis.call_graph import reached_from
+from incident_commander.diagnosis.clues import Clue
+from incident_commander.diagnosis.first_symptoms import FirstSymptoms
+from incident_commander.diagnosis.words import amount
+
 from .condition import shortfall_of
 from .logged_errors import DETAIL, MIN_RISE_FACTOR, FrequentError, LoggedError, Wanted, frequent_errors
 from .timing import BASELINE_SECONDS, CURRENT_SECONDS, LAG_SECONDS, LEAD_SECONDS

@@ -7,16 +7,10 @@ from collections.abc import Mapping
 from functools import lru_cache
 
 from . import (
-    acm,
-    api_gateway,
     auto_scaling,
-    cloudfront,
-    dynamodb,
-    ebs,
     ec2_instances,
     ecr,
     ecs,
-    elasticache,
     eventbridge,
     hosts,
     iam,
@@ -24,21 +18,16 @@ from . import (
     kms,
     lambda_,
     launch_templates,
-    load_balancing,
     logs,
-    opensearch,
-    rds,
-    route53,
-    s3,
     secrets_manager,
     sns,
     sqs,
     ssm,
     step_functions,
-    vpc,
-    waf,
 )
+from .network import acm, api_gateway, cloudfront, load_balancing, route53, vpc, waf
 from .resource_type import Read, ResourceType
+from .storage import dynamodb, ebs, elasticache, opensearch, rds, s3
 
 _TYPES = (
     ecs.Service,

@@ -2,7 +2,8 @@
 
 from collections.abc import Iterator
 
-from ....domain.account import Problem, Report
+from incident_commander.core.aws.account import Problem, Report
+
 from .document import Document, Json
 from .launch_templates import identifier_of
 from .metric_sets import MetricDefinition, Set, gauge

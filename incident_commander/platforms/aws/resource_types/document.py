@@ -8,9 +8,10 @@ from typing import TypeAlias, TypeVar
 
 from pydantic import JsonValue
 
-from ....aws import BadAnswer
-from ....domain.base import JsonObject
-from ....domain.permission import Where
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.aws.sdk import BadAnswer
+from incident_commander.core.base import JsonObject
+
 from .recent_metrics import RecentMetrics
 
 Json: TypeAlias = "Mapping[str, Json] | Sequence[Json] | str | float | bool | None"

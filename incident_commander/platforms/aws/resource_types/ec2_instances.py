@@ -4,8 +4,9 @@ import re
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 
-from ....domain.account import Problem, Report
-from ....domain.base import utc_now
+from incident_commander.core.aws.account import Problem, Report
+from incident_commander.core.base import utc_now
+
 from .document import Document, Json
 from .resource_type import Measures, Read, Relation, Request, ResourceType, joined, last_part
 

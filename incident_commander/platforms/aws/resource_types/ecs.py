@@ -4,8 +4,9 @@ import re
 from collections.abc import Iterator
 from datetime import timedelta
 
-from ....domain.account import Report
-from ....domain.base import utc_now
+from incident_commander.core.aws.account import Report
+from incident_commander.core.base import utc_now
+
 from .document import Document, Json
 from .metric_sets import Set, gauge
 from .resource_type import Measures, Read, Relation, Request, ResourceType, Revision, joined, last_part, revision_before

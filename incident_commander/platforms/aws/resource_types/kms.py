@@ -1,6 +1,7 @@
 """Describes KMS keys."""
 
-from ....domain.permission import Where
+from incident_commander.core.aws.permission import Where
+
 from .document import Document, Json, arn_in
 from .resource_type import Read, ResourceType, arn_pattern
 

@@ -4,8 +4,9 @@ import json
 import re
 from collections.abc import Iterator
 
-from ....domain.account import Report
-from ....domain.account_fields import canonical
+from incident_commander.core.aws.account import Report
+from incident_commander.core.aws.account_fields import canonical
+
 from .document import Document, Json
 from .metric_sets import Set, gauge, latencies, rate
 from .resource_type import Measures, Read, Relation, Request, ResourceType, Revision, arn_pattern, revision_before

@@ -3,7 +3,8 @@
 import re
 from collections.abc import Iterator
 
-from ....domain.account import Problem
+from incident_commander.core.aws.account import Problem
+
 from .document import Document, Json
 from .resource_type import Read, Relation, Request, ResourceType, Revision, digest, revision_before
 

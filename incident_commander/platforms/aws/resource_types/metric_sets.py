@@ -4,7 +4,7 @@ from typing import Literal, Self
 
 from pydantic import Field, model_validator
 
-from ....domain.base import Value
+from incident_commander.core.base import Value
 
 _STATISTIC = (
     r"^(Average|Sum|Maximum|Minimum|SampleCount|IQM|(p|tm|tc|ts|wm)\d{1,2}(\.\d+)?|(PR|TM|TC|TS|WM)\([\d.%:]+\))$"

@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from itertools import takewhile
 
-from ....domain.account import Measure
-from ....domain.metric_periods import MAX_DELAY_SECONDS, period_of
-from ....domain.telemetry import from_epoch
+from incident_commander.core.aws.account import Measure
+from incident_commander.core.aws.metric_periods import MAX_DELAY_SECONDS, period_of
+from incident_commander.core.telemetry import from_epoch
 
 MIN_BREACH_SECONDS = 120
 """How long a metric must be beyond a limit, because one minute may be a spike."""

@@ -7,10 +7,11 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import ClassVar, Literal
 
-from ....domain.account import LinkKind, Problem, Report, Resource, Rule
-from ....domain.permission import Where
-from ....domain.risk import RiskKind
-from ....domain.telemetry import ServiceKind
+from incident_commander.core.aws.account import LinkKind, Problem, Report, Resource, Rule
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.diagnosis.risk import RiskKind
+from incident_commander.core.telemetry import ServiceKind
+
 from .document import Document, Json
 from .metric_sets import Set
 

@@ -9,10 +9,11 @@ from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import replace
 from functools import partial
 
-from ...aws import AwsError, Denied
-from ...domain.account import AccountState, Resource
-from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Change, Gap, Incomplete, Signal, Window
+from incident_commander.core.aws.account import AccountState, Resource
+from incident_commander.core.aws.sdk import AwsError, Denied
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Change, Gap, Incomplete, Signal, Window
+
 from .deployments import codedeploy_changes, ecs_changes, lambda_changes
 from .estate import Inventory
 from .health import health_changes

@@ -3,8 +3,9 @@
 import re
 from collections.abc import Iterable
 
-from ...domain.source_links import CloudWatchLink, CloudWatchStatistic, LogsInsightsLink
-from .listing import WantedStatistic
+from incident_commander.core.source_links import CloudWatchLink, CloudWatchStatistic, LogsInsightsLink
+
+from .metrics.listing import WantedStatistic
 
 _MAX_STATISTICS = 12
 _IN_COMMERCIAL_REGION = re.compile(r"AWS \w+ \(\d{12}, ((?!cn-)[a-z]{2}-[a-z]+-\d)\)")

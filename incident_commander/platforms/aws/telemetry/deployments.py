@@ -4,9 +4,10 @@ import asyncio
 from collections.abc import Sequence
 from datetime import UTC, datetime
 
-from ...aws import Camel, Denied
-from ...domain.account import ApiCall
-from ...domain.telemetry import Change, ReleaseStep, steps_from
+from incident_commander.core.aws.account import ApiCall
+from incident_commander.core.aws.sdk import Camel, Denied
+from incident_commander.core.telemetry import Change, ReleaseStep, steps_from
+
 from .estate import Deployment, EcsService, Inventory
 from .names import Names
 from .place import Place

@@ -5,7 +5,8 @@ import re
 from collections.abc import Awaitable, Callable, Container, Iterable, Mapping, Sequence
 from dataclasses import replace
 
-from ...domain.base import ServiceName
+from incident_commander.core.base import ServiceName
+
 from .estate import Inventory
 from .names import Names
 from .naming import PRODUCTION_WORDS, Draft, Member, Stated, draft_of

@@ -6,12 +6,13 @@ from datetime import datetime
 
 from pydantic import BaseModel, Field
 
-from ...aws import Camel, Pascal
-from ...domain.account import AccountState, ManagedBy
-from ...domain.base import utc_now
-from ...domain.telemetry import Gap
+from incident_commander.core.aws.account import AccountState, ManagedBy
+from incident_commander.core.aws.sdk import Camel, Pascal
+from incident_commander.core.base import utc_now
+from incident_commander.core.telemetry import Gap
+
+from ..resource_types.document import UnexpectedAnswer
 from .names import Names
-from .resource_types.document import UnexpectedAnswer
 from .state.survey import Survey
 
 

@@ -4,9 +4,10 @@ from datetime import datetime
 
 from pydantic import BaseModel
 
-from ...aws import Camel, Rejected
-from ...domain.api_calls import health_change
-from ...domain.telemetry import Change, from_epoch
+from incident_commander.core.aws.api_calls import health_change
+from incident_commander.core.aws.sdk import Camel, Rejected
+from incident_commander.core.telemetry import Change, from_epoch
+
 from .place import Place
 
 _MOST_EVENTS = 10

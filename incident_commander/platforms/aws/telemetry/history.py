@@ -2,8 +2,8 @@
 
 from collections.abc import Iterable, Iterator
 
-from ...domain.account import AccountState, Edit, ManagedBy, Resource
-from ...domain.telemetry import Change
+from incident_commander.core.aws.account import AccountState, Edit, ManagedBy, Resource
+from incident_commander.core.telemetry import Change
 
 
 def unknown_settings(change: Change, resource: Resource) -> list[str]:

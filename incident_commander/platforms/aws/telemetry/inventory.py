@@ -8,12 +8,15 @@ from typing import TypeVar
 
 from pydantic import BaseModel, Field, ValidationError
 
-from ...aws import AwsError, Pascal
-from ...domain.account import AccountState
-from ...domain.base import ServiceName, utc_now
-from ...domain.permission import Where
-from ...domain.telemetry import Gap
-from ..ttl_cache import TtlCache
+from incident_commander.core.aws.account import AccountState
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.aws.sdk import AwsError, Pascal
+from incident_commander.core.base import ServiceName, utc_now
+from incident_commander.core.telemetry import Gap
+from incident_commander.telemetry.ttl_cache import TtlCache
+
+from ..resource_types import RESOURCE_TYPES
+from ..resource_types.document import UnexpectedAnswer
 from .directory import Directory
 from .earlier.from_survey import inventory_readings
 from .earlier.readings import EarlierReadings
@@ -30,8 +33,6 @@ from .managers import StackResource, managers_in
 from .names import Names, named_by_tags
 from .naming import Stated
 from .place import Place
-from .resource_types import RESOURCE_TYPES
-from .resource_types.document import UnexpectedAnswer
 from .state.calls import LISTING_SECONDS, MAX_LISTED, Calls
 from .state.conversion import resources_in
 from .state.documents import Entry

@@ -4,7 +4,8 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
-from ...domain.base import ServiceName
+from incident_commander.core.base import ServiceName
+
 from .estate import Inventory
 from .names import log_group_owner
 

@@ -13,13 +13,14 @@ from datetime import UTC, datetime
 
 from pydantic import BaseModel, Field
 
-from ...aws import AwsError, Camel, Denied, Rejected
-from ...aws.answers import AwsResponse
-from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Gap, Incomplete, LogRecord, Window, as_sample
-from ..log_parsing import search_words
-from ..log_parsing.lines import read_line
-from ..ttl_cache import TtlCache
+from incident_commander.core.aws.sdk import AwsError, Camel, Denied, Rejected
+from incident_commander.core.aws.sdk.answers import AwsResponse
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, Window, as_sample
+from incident_commander.telemetry.log_parsing import search_words
+from incident_commander.telemetry.log_parsing.lines import read_line
+from incident_commander.telemetry.ttl_cache import TtlCache
+
 from .console import log_group_link
 from .inventory import KNOWN_SECONDS, InventoryCache
 from .log_groups import LogGroup, chosen

@@ -3,10 +3,10 @@
 import re
 from collections.abc import Iterable, Mapping
 
-from ...aws import Pascal
-from ...domain.account import AccountState, ManagedBy
-from ...domain.account_fields import canonical
-from ...domain.texts.wording import one_line
+from incident_commander.core.aws.account import AccountState, ManagedBy
+from incident_commander.core.aws.account_fields import canonical
+from incident_commander.core.aws.sdk import Pascal
+from incident_commander.core.texts.wording import one_line
 
 _STACK_TAG = "aws:cloudformation:stack-name"
 _TERRAFORM_TAG = re.compile(

@@ -6,8 +6,9 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import Generic, TypeVar
 
-from ...domain.telemetry import Window, from_epoch
-from ..ttl_cache import TtlCache
+from incident_commander.core.telemetry import Window, from_epoch
+from incident_commander.telemetry.ttl_cache import TtlCache
+
 from .inventory import InventoryCache
 from .place import Place
 

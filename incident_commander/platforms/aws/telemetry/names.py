@@ -8,9 +8,10 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
-from ...domain.base import ServiceName
-from .resource_types import RESOURCE_TYPES
-from .resource_types.account import OTHER_LOG_GROUP_PREFIXES
+from incident_commander.core.base import ServiceName
+
+from ..resource_types import RESOURCE_TYPES
+from ..resource_types.account import OTHER_LOG_GROUP_PREFIXES
 
 TAGS = ("service", "service_name", "app", "application", "app.kubernetes.io/name")
 """The tags that identify a service. They are matched case-insensitively, and the first match is used."""

@@ -8,13 +8,14 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from ...aws.listed import Listed
-from ...domain.base import ServiceName
-from ...domain.telemetry import PRODUCTION
+from incident_commander.core.aws.sdk.listed import Listed
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import PRODUCTION
+
+from ..resource_types import RESOURCE_TYPES
+from ..resource_types.storage.elasticache import cache_group
 from .estate import Inventory
 from .names import LOGICAL_ID, TAGS, Names, cluster_of, log_group_owner, named_by_tags, own_name
-from .resource_types import RESOURCE_TYPES
-from .resource_types.elasticache import cache_group
 
 ENVIRONMENT_TAGS = ("environment", "env", "stage", "deployment_environment", "deployment.environment")
 PRODUCTION_WORDS = ("production", "prod", "prd", "live")

@@ -1,8 +1,9 @@
 """Lists the IAM permissions that are needed to read an account. All of them are read-only."""
 
-from ...domain.permission import Statement
+from incident_commander.core.aws.permission import Statement
+
+from ..resource_types import all_reads
 from .place import iam_action
-from .resource_types import all_reads
 
 _OF_RESOURCES = {action for read in all_reads() for action in read.actions or [iam_action(read.call)]}
 TELEMETRY_ACTIONS = {

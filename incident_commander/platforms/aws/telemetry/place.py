@@ -8,7 +8,8 @@ from typing import TypeVar
 
 from pydantic import BaseModel
 
-from ...aws import (
+from incident_commander.core.aws.permission import Statement, Where, policy_document
+from incident_commander.core.aws.sdk import (
     Account,
     Aws,
     AwsError,
@@ -21,11 +22,11 @@ from ...aws import (
     Throttled,
     Unreachable,
 )
-from ...domain.breaker import Breaker, BreakerOpen
-from ...domain.permission import Statement, Where, policy_document
-from ...domain.ports import RAISE_LIMIT
-from ...domain.telemetry import Gap, Signal
-from .resource_types import all_reads
+from incident_commander.core.ports import RAISE_LIMIT
+from incident_commander.core.telemetry import Gap, Signal
+from incident_commander.core.utilities.breaker import Breaker, BreakerOpen
+
+from ..resource_types import all_reads
 
 A = TypeVar("A", bound=BaseModel)
 

@@ -9,8 +9,9 @@ from urllib.parse import urlsplit
 
 from pydantic import BaseModel, Field, ValidationError
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Span
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Span
+
 from .minutes import time_or_none
 from .names import Names, own_name
 

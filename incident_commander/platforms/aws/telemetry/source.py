@@ -6,14 +6,15 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeVar
 
-from ...aws import Account, Aws, AwsError, Handlers, NoCredentials
-from ...aws.answers import AwsResponse
-from ...aws.listed import Listed
-from ...domain.account import AccountState
-from ...domain.alert import Alert
-from ...domain.base import JsonObject, ServiceName
-from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import (
+from incident_commander.core.alert import Alert
+from incident_commander.core.aws.account import AccountState
+from incident_commander.core.aws.sdk import Account, Aws, AwsError, Handlers, NoCredentials
+from incident_commander.core.aws.sdk.answers import AwsResponse
+from incident_commander.core.aws.sdk.listed import Listed
+from incident_commander.core.base import JsonObject, ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import (
     AlertSignal,
     Change,
     Details,
@@ -27,32 +28,32 @@ from ...domain.telemetry import (
     Window,
     gaps_of,
 )
-from ...store import Database
-from ..merging import MergedLogs
-from ..source import LastSeen, SourceState, State
-from .alarm_signals import AlarmSignals
-from .alarms import AlarmHistory
+from incident_commander.telemetry.merging import MergedLogs
+from incident_commander.telemetry.source import LastSeen, SourceState, State
+
+from ..checkup.results import AccountCheck
+from ..checkup.trial_reads import check_reads
+from ..resource_types import global_types
+from .alarms.firing import FiringAlarm, firing_alarms, global_alarms
+from .alarms.signals import AlarmSignals
+from .alarms.state_changes import AlarmHistory
 from .changes import AwsChanges
-from .checkup.reading import check_reads
-from .checkup.results import AccountCheck
-from .cloudwatch import CloudWatchMetrics
-from .dimensions import service_of_alarm
 from .directory import Directory
-from .discovery import CloudWatchDiscovery
-from .firing_alarms import FiringAlarm, firing_alarms, global_alarms
 from .inventory import InventoryCache
-from .listing import Lister
 from .logs import CloudWatchLogs
 from .lookups.account import AccountLookups
+from .metrics.cloudwatch import CloudWatchMetrics
+from .metrics.dimensions import service_of_alarm
+from .metrics.discovery import CloudWatchDiscovery
+from .metrics.listing import Lister
+from .metrics.readings import Readings, load_readings
 from .names import Names
 from .naming import Stated
 from .pacing import Pacer
 from .place import LIMITS, Place
 from .rds import RdsFindings
-from .readings import Readings, load_readings
-from .resource_types import global_types
 from .scan.scanning import AwsScan
-from .state.reading import AwsState
+from .state.reader import AwsState
 from .topology import AwsTopology, with_names
 from .unsupported_types import unsupported_types
 from .xray import ServiceGraph, XRayTraces

@@ -2,17 +2,18 @@
 
 from collections.abc import Iterator
 
-from ...aws import AwsError
-from ...domain.account import AccountState, Resource
-from ...domain.account_fields import canonical
-from ...domain.base import ServiceName
-from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import AccountNames, Inference, Service, ServiceKind, Topology
-from ..ttl_cache import TtlCache
+from incident_commander.core.aws.account import AccountState, Resource
+from incident_commander.core.aws.account_fields import canonical
+from incident_commander.core.aws.sdk import AwsError
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import AccountNames, Inference, Service, ServiceKind, Topology
+from incident_commander.telemetry.ttl_cache import TtlCache
+
+from ..resource_types import RESOURCE_TYPES
 from .inventory import KNOWN_SECONDS, InventoryCache
 from .names import Names
 from .place import Place
-from .resource_types import RESOURCE_TYPES
 from .xray import ServiceGraph
 
 

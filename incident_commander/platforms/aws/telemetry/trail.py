@@ -6,10 +6,11 @@ from datetime import datetime, timedelta
 
 from pydantic import JsonValue
 
-from ...aws import Pascal
-from ...domain.api_calls import change_of, known_calls
-from ...domain.base import JsonObject
-from ...domain.telemetry import Change, Gap, Window, from_epoch
+from incident_commander.core.aws.api_calls import change_of, known_calls
+from incident_commander.core.aws.sdk import Pascal
+from incident_commander.core.base import JsonObject
+from incident_commander.core.telemetry import Change, Gap, Window, from_epoch
+
 from .place import Place
 
 MOST_EVENTS = 500

@@ -5,11 +5,11 @@ from collections import Counter
 from collections.abc import Iterable
 from functools import cache
 
+from ..resource_types import RESOURCE_TYPES
 from .estate import Inventory
-from .metric_identity import Metric
+from .metrics.metric_identity import Metric
 from .names import own_name
 from .permissions import READING
-from .resource_types import RESOURCE_TYPES
 
 _AWS_NAMESPACE = "AWS/"
 _ARN = re.compile(r"arn:[^:]*:(?P<api>[^:]+):[^:]*:[^:]*:(?P<resource>.*)", re.DOTALL)

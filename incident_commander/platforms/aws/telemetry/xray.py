@@ -6,10 +6,11 @@ from collections.abc import Callable, Sequence
 
 from pydantic import Field
 
-from ...aws import AwsError, Pascal
-from ...domain.base import ServiceName
-from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Gap, Incomplete, Service, ServiceKind, Span, Window, from_epoch
+from incident_commander.core.aws.sdk import AwsError, Pascal
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, Service, ServiceKind, Span, Window, from_epoch
+
 from .minutes import WindowReader
 from .names import Names
 from .place import Place

@@ -5,13 +5,13 @@ from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from ....domain.aws_lookups.calls import listed_calls, service_of
-from ....domain.aws_lookups.ports import AwsLookupsPort, CallBudget, LookupFailed, LookupRefused
-from ....domain.aws_lookups.results import AwsLookup, Findings, LookupRequest
-from ....domain.base import utc_now
-from ....domain.texts.redaction import redact_secrets
-from ...converse import with_texts
-from ..citations import LONGEST_LINE
+from incident_commander.core.aws.lookups.calls import listed_calls, service_of
+from incident_commander.core.aws.lookups.ports import AwsLookupsPort, CallBudget, LookupFailed, LookupRefused
+from incident_commander.core.aws.lookups.results import AwsLookup, Findings, LookupRequest
+from incident_commander.core.base import utc_now
+from incident_commander.core.privacy.redaction import redact_secrets
+from incident_commander.llm.converse import with_texts
+from incident_commander.llm.investigation.citations import LONGEST_LINE
 
 Read = Callable[[AwsLookupsPort, CallBudget], Awaitable[Findings]]
 

@@ -6,12 +6,12 @@ from datetime import datetime, timedelta
 
 import numpy as np
 
-from ....analysis.words import amount
-from ....domain.aws_lookups.ports import MetricsFound
-from ....domain.aws_lookups.results import CloudWatchMetric, Findings
-from ....domain.base import ServiceName
-from ....domain.telemetry import MetricSeries, from_epoch
-from ..metric_lines import LEAD_SECONDS, change_of, levels
+from incident_commander.core.aws.lookups.ports import MetricsFound
+from incident_commander.core.aws.lookups.results import CloudWatchMetric, Findings
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import MetricSeries, from_epoch
+from incident_commander.diagnosis.words import amount
+from incident_commander.llm.investigation.briefing.metric_lines import LEAD_SECONDS, change_of, levels
 
 MAX_KEPT_METRICS = 8
 """The number of metrics, largest change first, whose values are stored so that they can be evidence for a fix."""

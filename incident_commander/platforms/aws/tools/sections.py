@@ -4,9 +4,9 @@ import re
 import textwrap
 from collections.abc import Iterator, Sequence
 
-from ....domain.aws_lookups.calls import ListedCall, listed_calls
-from ....domain.aws_lookups.results import AwsLookup
-from ..citations import Section
+from incident_commander.core.aws.lookups.calls import ListedCall, listed_calls
+from incident_commander.core.aws.lookups.results import AwsLookup
+from incident_commander.llm.investigation.citations import Section
 
 _LINE_LENGTH = 420
 """The length at which a record is wrapped. With the record's first field in front, a line can still be cited whole."""

@@ -8,16 +8,23 @@ from typing import Annotated, ClassVar
 from pydantic import BaseModel, BeforeValidator, Field, JsonValue
 from pydantic_core import from_json
 
-from ....domain.aws_lookups.calls import listed_calls, service_of
-from ....domain.aws_lookups.ports import AwsLookupsPort, CallBudget, LookupFailed, LookupRefused, MetricQuery
-from ....domain.aws_lookups.requests import call_named, checked_parameters, service_named
-from ....domain.aws_lookups.results import READ_METRICS, Findings, LookupRequest
-from ....domain.base import JsonObject
-from ....domain.telemetry import Window
-from ...prompts import request_text
-from ..citations import Section
-from ..sizing import MOST_RESULT_BYTES
-from ..tools import Tool
+from incident_commander.core.aws.lookups.calls import listed_calls, service_of
+from incident_commander.core.aws.lookups.ports import (
+    AwsLookupsPort,
+    CallBudget,
+    LookupFailed,
+    LookupRefused,
+    MetricQuery,
+)
+from incident_commander.core.aws.lookups.requests import call_named, checked_parameters, service_named
+from incident_commander.core.aws.lookups.results import READ_METRICS, Findings, LookupRequest
+from incident_commander.core.base import JsonObject
+from incident_commander.core.telemetry import Window
+from incident_commander.llm.investigation.citations import Section
+from incident_commander.llm.investigation.sizing import MOST_RESULT_BYTES
+from incident_commander.llm.investigation.tools import Tool
+from incident_commander.llm.prompts import request_text
+
 from .lookups import Lookups, NotRecorded, Read
 from .metric_findings import metric_findings
 from .sections import call_lines, refusal_section, result_section, service_lines

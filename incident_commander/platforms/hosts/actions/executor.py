@@ -3,16 +3,17 @@
 from datetime import timedelta
 from typing import get_args
 
-from ...domain.execution import Execution
-from ...domain.hosts import HostAction
-from ...domain.plan import Action, Ended, Receipt
-from ...domain.ports import ActionFailed, CallFailed, Clock
-from ...domain.texts.wording import action_text, full_stop
-from ...hosts.client import Fleet
-from ...store import Database
-from ..catalogue import Catalogue
-from ..journal import POLL, JournalExecutor, Prepared, Progress, Running, token_of
-from ..kill_switch import kill_switch, stopped_by
+from incident_commander.core.fixes.execution import Execution
+from incident_commander.core.fixes.plan import Action, Ended, Receipt
+from incident_commander.core.hosts import HostAction
+from incident_commander.core.ports import ActionFailed, CallFailed, Clock
+from incident_commander.core.store import Database
+from incident_commander.core.texts.wording import action_text, full_stop
+from incident_commander.fixes.catalogue import Catalogue
+from incident_commander.fixes.journal import POLL, JournalExecutor, Prepared, Progress, Running, token_of
+from incident_commander.fixes.policy.kill_switch import kill_switch, stopped_by
+
+from ..client.client import Fleet
 from .rollout import Rollout, Statuses
 
 _PREFIX = "host "

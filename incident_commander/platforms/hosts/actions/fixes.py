@@ -4,17 +4,18 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ...analysis.meaning.observation_kinds import HOST_CHANGES, observation_kind
-from ...analysis.observations.hosts.diffs import is_only_comments
-from ...analysis.root_cause.host_defects import gives_advice, host_defect
-from ...analysis.root_cause.reading import IncidentReading, reading_of
-from ...domain.base import ServiceName
-from ...domain.findings import Cure, Defect
-from ...domain.hosts import FileChange, HostReport, HostService, HostState
-from ...domain.plan import FileVersions, HostStep, Plan
-from ...domain.restore_diffs import build_restore
-from ...domain.telemetry import Observations, ServiceKind
-from ...domain.texts.secret_patterns import HIDDEN
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Cure, Defect
+from incident_commander.core.fixes.plan import FileVersions, HostStep, Plan
+from incident_commander.core.fixes.restore_diffs import build_restore
+from incident_commander.core.hosts import FileChange, HostReport, HostService, HostState
+from incident_commander.core.privacy.secret_patterns import HIDDEN
+from incident_commander.core.telemetry import Observations, ServiceKind
+from incident_commander.diagnosis.meaning.observation_kinds import HOST_CHANGES, observation_kind
+from incident_commander.diagnosis.root_cause.host_defects import gives_advice, host_defect
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, reading_of
+
+from ..defects.diffs import is_only_comments
 
 MAX_CHANGE_DELAY = timedelta(minutes=5)
 """A file that was changed at most this long before its service failed is suspected of having caused the failure."""

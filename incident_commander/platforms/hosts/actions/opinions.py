@@ -4,18 +4,19 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import datetime
 
-from ...actions.catalogue import load_catalogue
-from ...analysis.call_graph import call_graph
-from ...analysis.meaning.observation_kinds import observation_kind
-from ...analysis.observations.observation import MIN_SIGNIFICANT_STRENGTH
-from ...analysis.root_cause.reading import reading_of
-from ...domain.base import ServiceName
-from ...domain.findings import Defect
-from ...domain.telemetry import Observations, from_epoch
-from ..account_opinions import helps_alerting_services
-from ..case import Case
-from ..cures import DOUBTFUL, PLAUSIBLE, SHOWN
-from ..preference import Rating
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.telemetry import Observations, from_epoch
+from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.meaning.observation_kinds import observation_kind
+from incident_commander.diagnosis.observations.observation import MIN_SIGNIFICANT_STRENGTH
+from incident_commander.diagnosis.root_cause.incident_reading import reading_of
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.cures import DOUBTFUL, PLAUSIBLE, SHOWN
+from incident_commander.fixes.agents.preference import Rating
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.platforms.aws.actions.opinions import helps_alerting_services
+
 from . import fixes
 from .fixes import Edit
 

@@ -4,17 +4,18 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
-from ...actions.catalogue import Catalogue, OutOfBounds
-from ...domain.base import ServiceName
-from ...domain.findings import Cure, Defect, FaultKind, Hypothesis
-from ...domain.plan import Action, HostStep, Plan
-from ...domain.restore_diffs import Omission, find_omissions
-from ...domain.telemetry import Observations
-from ...domain.texts.host_texts import managed_file_text
-from ...domain.texts.unseen_changes import warn_of_unseen_file_change
-from ...domain.texts.wording import action_text, listed
-from ..verification.host_checks import checks_on_hosts
-from ..workloads import running
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Cure, Defect, FaultKind, Hypothesis
+from incident_commander.core.fixes.plan import Action, HostStep, Plan
+from incident_commander.core.fixes.restore_diffs import Omission, find_omissions
+from incident_commander.core.telemetry import Observations
+from incident_commander.core.texts.host_texts import managed_file_text
+from incident_commander.core.texts.unseen_changes import warn_of_unseen_file_change
+from incident_commander.core.texts.wording import action_text, listed
+from incident_commander.fixes.agents.workloads import running
+from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
+from incident_commander.fixes.verification.host_checks import checks_on_hosts
+
 from . import fixes
 from .fixes import Edit, Unit
 

@@ -5,12 +5,13 @@ from collections.abc import Awaitable, Sequence
 from datetime import timedelta
 from typing import TypeVar
 
-from ...domain.base import JsonObject, Value
-from ...domain.hosts import ActionStatus
-from ...domain.plan import Action, HostStep
-from ...domain.texts.wording import full_stop, one_line
-from ...hosts.client import Fleet, ListedHost, ProbeFailed
-from ..journal import Impossible, Progress, token_of
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.fixes.plan import Action, HostStep
+from incident_commander.core.hosts import ActionStatus
+from incident_commander.core.texts.wording import full_stop, one_line
+from incident_commander.fixes.journal import Impossible, Progress, token_of
+
+from ..client.client import Fleet, ListedHost, ProbeFailed
 
 MAX_SECONDS_PER_HOST = 900.0
 """How long one step may take. The probe allows five minutes each for a check, a reload, and a reload after a revert."""

@@ -6,11 +6,12 @@ from datetime import timedelta
 
 import numpy as np
 
-from ...domain.hosts import HostReport
-from ...domain.plan import Check
-from ...domain.ports import Clock, SourceUnavailable
-from ...domain.telemetry import Gap, MetricSeries
-from ...hosts.client import Fleet, ProbeFailed
+from incident_commander.core.fixes.plan import Check
+from incident_commander.core.hosts import HostReport
+from incident_commander.core.ports import Clock, SourceUnavailable
+from incident_commander.core.telemetry import Gap, MetricSeries
+
+from ..client.client import Fleet, ProbeFailed
 
 HISTORY = timedelta(minutes=20)
 """The period that a series covers. It is longer than the deadline of any check of a host."""

@@ -11,11 +11,12 @@ from typing import Literal, Protocol, TypeVar
 
 from pydantic import ValidationError
 
-from ..domain.base import JsonObject
-from ..domain.hosts import ActionStatus, Answer, HostReport, LogsAnswer, Name, Reported
-from ..domain.ports import CallFailed
-from ..domain.telemetry import Window
-from .probe import MAX_LOGS, MAX_REQUEST_CHARACTERS, MAX_TIME, MAX_UNPACKED_BYTES, only_operations_of
+from incident_commander.core.base import JsonObject
+from incident_commander.core.hosts import ActionStatus, Answer, HostReport, LogsAnswer, Name, Reported
+from incident_commander.core.ports import CallFailed
+from incident_commander.core.telemetry import Window
+
+from ..probe import MAX_LOGS, MAX_REQUEST_CHARACTERS, MAX_TIME, MAX_UNPACKED_BYTES, only_operations_of
 
 Mode = Literal["read", "act"]
 AnswerType = TypeVar("AnswerType", bound=Answer)

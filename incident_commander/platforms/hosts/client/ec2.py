@@ -5,10 +5,11 @@ import re
 import time
 from collections.abc import Callable
 
-from ..aws.accounts import Accounts, WrongAccount
-from ..aws.answers import Pascal
-from ..aws.errors import AwsError
-from ..domain.telemetry import Gap, Incomplete
+from incident_commander.core.aws.sdk.accounts import Accounts, WrongAccount
+from incident_commander.core.aws.sdk.answers import Pascal
+from incident_commander.core.aws.sdk.errors import AwsError
+from incident_commander.core.telemetry import Gap, Incomplete
+
 from .client import ListedHost, ProbeClient
 from .hosts_file import Ec2Selection
 from .ssm import SsmTransport

@@ -5,9 +5,10 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from ..aws.accounts import Accounts
-from ..domain.settings import Settings
-from ..domain.telemetry import Incomplete, gaps_of
+from incident_commander.core.aws.sdk.accounts import Accounts
+from incident_commander.core.settings import Settings
+from incident_commander.core.telemetry import Incomplete, gaps_of
+
 from .client import Fleet, ListedHost, ProbeClient
 from .ec2 import Ec2Hosts
 from .hosts_file import HostsFile, load_hosts_file

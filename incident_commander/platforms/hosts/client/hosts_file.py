@@ -6,10 +6,11 @@ from typing import Annotated, Self
 
 from pydantic import AfterValidator, Field, ValidationInfo, model_validator
 
-from ..aws.account import Account
-from ..domain.base import Value
-from ..domain.files.toml import TomlFile
-from ..domain.hosts import HostAction
+from incident_commander.core.aws.sdk.account import Account
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import TomlFile
+from incident_commander.core.hosts import HostAction
+
 from .keys import public_half, public_key
 
 DEFAULT_USER = "incident-probe"

@@ -3,9 +3,10 @@
 import asyncio
 from dataclasses import dataclass
 
-from ..aws.answers import Pascal
-from ..aws.client import Aws
-from ..aws.errors import AwsError, Denied, NoAnswer, ServerFault, Throttled, Unreachable
+from incident_commander.core.aws.sdk.answers import Pascal
+from incident_commander.core.aws.sdk.client import Aws
+from incident_commander.core.aws.sdk.errors import AwsError, Denied, NoAnswer, ServerFault, Throttled, Unreachable
+
 from .client import Mode, ProbeFailed
 from .failures import probe_exited, quoted
 from .ssm_documents import DOCUMENT_NAMES, MAX_EXECUTION_SECONDS

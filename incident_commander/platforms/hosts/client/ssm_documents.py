@@ -3,11 +3,12 @@
 import hashlib
 from collections.abc import Iterator
 
-from ..domain.base import JsonObject
-from ..domain.permission import Statement, Where
+from incident_commander.core.aws.permission import Statement, Where
+from incident_commander.core.base import JsonObject
+
+from ..probe import MAX_REQUEST_CHARACTERS
 from .client import Mode
 from .hosts_file import Ec2Selection
-from .probe import MAX_REQUEST_CHARACTERS
 
 PROBE_PATH = "/usr/local/bin/incident-commander-probe"
 DOCUMENT_NAMES: dict[Mode, str] = {"read": "IncidentCommander-ReadHost", "act": "IncidentCommander-ActOnHost"}

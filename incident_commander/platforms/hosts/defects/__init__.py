@@ -1,5 +1,5 @@
 """Finds observations in what the probes on Linux hosts report."""
 
-from .reading import read_hosts
+from .readers import read_hosts
 
 __all__ = ["read_hosts"]

@@ -6,11 +6,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from fnmatch import fnmatchcase
 
-from ....domain.base import ServiceName
-from ....domain.findings import Cure
-from ....domain.hosts import FileChange, Permissions, ServiceEvent
-from ....domain.texts.wording import duration, listed
-from ..observation import Advice, Observation
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Cure
+from incident_commander.core.hosts import FileChange, Permissions, ServiceEvent
+from incident_commander.core.texts.wording import duration, listed
+from incident_commander.diagnosis.observations.observation import Advice, Observation
+
 from .diffs import changed_settings, is_only_comments, undoes
 from .view import HostView, when
 

@@ -5,9 +5,10 @@ import shlex
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 
-from ....domain.hosts import Disk, DiskSample, Growth
-from ....domain.texts.wording import quantity
-from ..observation import Advice, Observation
+from incident_commander.core.hosts import Disk, DiskSample, Growth
+from incident_commander.core.texts.wording import quantity
+from incident_commander.diagnosis.observations.observation import Advice, Observation
+
 from .view import HostView, when
 
 _MIN_FULL_SHARE = 0.98

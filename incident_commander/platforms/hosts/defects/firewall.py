@@ -5,10 +5,11 @@ import re
 import shlex
 from collections.abc import Iterable, Iterator
 
-from ....domain.base import ServiceName
-from ....domain.hosts import FirewallChange
-from ...words import quoted
-from ..observation import Advice, Observation
+from incident_commander.core.base import ServiceName
+from incident_commander.core.hosts import FirewallChange
+from incident_commander.diagnosis.observations.observation import Advice, Observation
+from incident_commander.diagnosis.words import quoted
+
 from .view import HostView, when
 
 _BLOCKS = re.compile(r"\b(?:drop|reject)\b", re.IGNORECASE)

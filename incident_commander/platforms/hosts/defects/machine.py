@@ -5,9 +5,10 @@ import shlex
 from collections.abc import Iterator
 from dataclasses import replace
 
-from ....domain.hosts import HostService, PackageChange
-from ....domain.texts.wording import date_time, share
-from ..observation import Advice, Observation
+from incident_commander.core.hosts import HostService, PackageChange
+from incident_commander.core.texts.wording import date_time, share
+from incident_commander.diagnosis.observations.observation import Advice, Observation
+
 from .view import HostView, when
 
 _MIN_BUSY_SHARE = 0.6

@@ -3,9 +3,10 @@
 from collections.abc import Iterator
 from statistics import median
 
-from ....domain.hosts import HostService, Listener
-from ....domain.telemetry import from_epoch
-from ..observation import Observation
+from incident_commander.core.hosts import HostService, Listener
+from incident_commander.core.telemetry import from_epoch
+from incident_commander.diagnosis.observations.observation import Observation
+
 from .view import HostView
 
 _MIN_LISTENING_SECONDS = 120.0

@@ -4,13 +4,14 @@ import shlex
 from collections.abc import Callable, Iterator, Sequence
 from itertools import takewhile
 
-from ....domain.base import ServiceName
-from ....domain.findings import Cure
-from ....domain.hosts import HostService, ServiceEvent, ServiceSample
-from ....domain.texts.wording import counted
-from ...meaning.errors import excerpt_of, parse_error
-from ...words import quoted
-from ..observation import Advice, Observation
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Cure
+from incident_commander.core.hosts import HostService, ServiceEvent, ServiceSample
+from incident_commander.core.texts.wording import counted
+from incident_commander.diagnosis.meaning.errors import excerpt_of, parse_error
+from incident_commander.diagnosis.observations.observation import Advice, Observation
+from incident_commander.diagnosis.words import quoted
+
 from .view import HostView, when
 
 _MIN_SHARE_OF_LIMIT = 0.95

@@ -4,14 +4,15 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 
-from ....domain.base import ServiceName
-from ....domain.hosts import HostState
-from ....domain.telemetry import Observations
-from ....domain.texts.wording import listed
-from ...first_symptoms import alert_spans
-from ..observation import Observation
-from ..period import Period
-from ..strongest import MIN_SIZE, strongest_first
+from incident_commander.core.base import ServiceName
+from incident_commander.core.hosts import HostState
+from incident_commander.core.telemetry import Observations
+from incident_commander.core.texts.wording import listed
+from incident_commander.diagnosis.first_symptoms import alert_spans
+from incident_commander.diagnosis.observations.observation import Observation
+from incident_commander.diagnosis.observations.period import Period
+from incident_commander.diagnosis.observations.strongest import MIN_SIZE, strongest_first
+
 from .changed_files import changed_files
 from .disks import full_disks, read_only_disks
 from .firewall import blocking_rules

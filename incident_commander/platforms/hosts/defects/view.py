@@ -5,13 +5,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
 
-from ....domain.base import ServiceName
-from ....domain.findings import Cure
-from ....domain.hosts import Endpoint, Event, HostReport, HostService, HostState, ServiceEvent
-from ....domain.telemetry import Observations, from_epoch
-from ...first_symptoms import is_clearly_after
-from ..observation import Advice, Observation
-from ..period import Period
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Cure
+from incident_commander.core.hosts import Endpoint, Event, HostReport, HostService, HostState, ServiceEvent
+from incident_commander.core.telemetry import Observations, from_epoch
+from incident_commander.diagnosis.first_symptoms import is_clearly_after
+from incident_commander.diagnosis.observations.observation import Advice, Observation
+from incident_commander.diagnosis.observations.period import Period
 
 _MAX_PROMPT_EFFECT_SECONDS = 240.0
 """A change fits in full if the symptoms begin within this time. It includes a reload, a scrape and a rate's range."""

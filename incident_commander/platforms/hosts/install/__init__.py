@@ -6,9 +6,9 @@ import textwrap
 from pathlib import Path
 
 from .. import probe
-from ..hosts_file import SshLogin
-from ..keys import public_half
-from ..ssm_documents import PROBE_PATH
+from ..client.hosts_file import SshLogin
+from ..client.keys import public_half
+from ..client.ssm_documents import PROBE_PATH
 
 MAX_EC2_USER_DATA_BYTES = 16_384
 _FOLDER = Path(__file__).parent

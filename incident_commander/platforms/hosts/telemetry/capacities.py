@@ -7,11 +7,12 @@ from decimal import Decimal
 
 import numpy as np
 
-from ...domain.base import ServiceName
-from ...domain.hosts import HostReport, HostState
-from ...domain.ports import SourceUnavailable, TopologyPort, read_or
-from ...domain.risk import Capacities, Capacity, RiskKind
-from ...domain.telemetry import FloatArray, Gap, MetricSeries, Topology, Window
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.risk import Capacities, Capacity, RiskKind
+from incident_commander.core.hosts import HostReport, HostState
+from incident_commander.core.ports import SourceUnavailable, TopologyPort, read_or
+from incident_commander.core.telemetry import FloatArray, Gap, MetricSeries, Topology, Window
+
 from .series import columns
 from .source import HostsSource
 

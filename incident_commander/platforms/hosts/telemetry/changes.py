@@ -4,12 +4,20 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 
-from ...domain.base import ServiceName
-from ...domain.discovery.host_programs import template_of
-from ...domain.discovery.programs import words_in
-from ...domain.hosts import Event, FileChange, FirewallChange, HostReport, HostState, PackageChange, Permissions
-from ...domain.telemetry import Change, Window
-from ...domain.texts.messages import some_of
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.host_programs import template_of
+from incident_commander.core.discovery.programs import words_in
+from incident_commander.core.hosts import (
+    Event,
+    FileChange,
+    FirewallChange,
+    HostReport,
+    HostState,
+    PackageChange,
+    Permissions,
+)
+from incident_commander.core.telemetry import Change, Window
+from incident_commander.core.texts.messages import some_of
 
 MAX_CHANGES_PER_HOST = 50
 """An upgrade can change hundreds of files. The newest changes are listed, and those of services are preferred."""

@@ -4,12 +4,12 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from itertools import chain, zip_longest
 
-from ...domain.alert import Alert
-from ...domain.base import ServiceName
-from ...domain.discovery.host_machines import host_in
-from ...domain.discovery.host_topology import HostsInTopology
-from ...domain.discovery.hosts import Address
-from ...domain.telemetry import Topology
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.host_machines import host_in
+from incident_commander.core.discovery.host_topology import HostsInTopology
+from incident_commander.core.discovery.hosts import Address
+from incident_commander.core.telemetry import Topology
 
 MAX_HOSTS = 20
 """How many hosts a diagnosis contacts, however many are listed."""

@@ -5,7 +5,7 @@ from typing import TypeVar
 
 from pydantic import BaseModel
 
-from ...domain.hosts import Certificate, DiskSample, HostSample, ServiceSample
+from incident_commander.core.hosts import Certificate, DiskSample, HostSample, ServiceSample
 
 MAX_IGNORED_OFFSET_SECONDS = 2.0
 """A smaller difference between two clocks cannot be told from the time that an answer takes."""

@@ -6,10 +6,11 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
 
-from ...domain.discovery.host_programs import has_role
-from ...domain.hosts import HostLog, HostReport
-from ...domain.telemetry import Window, from_epoch
-from ...hosts.client import ListedHost
+from incident_commander.core.discovery.host_programs import has_role
+from incident_commander.core.hosts import HostLog, HostReport
+from incident_commander.core.telemetry import Window, from_epoch
+
+from ..client.client import ListedHost
 from .log_lines import ParsedChunk, parsed_chunks
 from .reports import MAX_REUSE_SECONDS
 

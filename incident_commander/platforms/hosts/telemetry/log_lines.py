@@ -8,13 +8,13 @@ from dataclasses import dataclass
 from datetime import timedelta, timezone
 from itertools import groupby
 
-from ...domain.hosts import JOURNAL, HostReport, LogChunk, LogLines
-from ..log_files.dates import TimeStyle
-from ..log_files.entries import Entry, entries_of
-from ..log_files.journal import journal_line
-from ..log_files.lines import Line, parse, with_carried_times
-from ..log_files.seeking import DISORDER_SECONDS, Log
-from ..log_files.time_style import MAX_ZONE_DIFFERENCE_SECONDS, with_learned_style
+from incident_commander.core.hosts import JOURNAL, HostReport, LogChunk, LogLines
+from incident_commander.telemetry.log_files.dates import TimeStyle
+from incident_commander.telemetry.log_files.entries import Entry, entries_of
+from incident_commander.telemetry.log_files.journal import journal_line
+from incident_commander.telemetry.log_files.lines import Line, parse, with_carried_times
+from incident_commander.telemetry.log_files.seeking import DISORDER_SECONDS, Log
+from incident_commander.telemetry.log_files.time_style import MAX_ZONE_DIFFERENCE_SECONDS, with_learned_style
 
 MAX_LINES = 20_000
 """The newest lines of a log that are parsed from one answer. An honest probe sends no more."""

@@ -6,16 +6,17 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from ...domain.base import ServiceName
-from ...domain.discovery.host_programs import has_role, template_of
-from ...domain.hosts import JOURNAL, HostLog, HostReport, HostState
-from ...domain.telemetry import Gap, LogRecord, LogSearch, Window, as_sample, from_epoch
-from ...domain.texts.messages import some_of
-from ...hosts.client import ListedHost, ProbeFailed
-from ..log_files.entries import Entry, sample_with_matches
-from ..log_files.reading import MOST_COMPLAINTS, MOST_OTHERS
-from ..log_parsing.levels import COMPLAINTS
-from ..log_parsing.lines import read_line
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.host_programs import has_role, template_of
+from incident_commander.core.hosts import JOURNAL, HostLog, HostReport, HostState
+from incident_commander.core.telemetry import Gap, LogRecord, LogSearch, Window, as_sample, from_epoch
+from incident_commander.core.texts.messages import some_of
+from incident_commander.telemetry.log_files.entries import Entry, sample_with_matches
+from incident_commander.telemetry.log_files.service_logs import MOST_COMPLAINTS, MOST_OTHERS
+from incident_commander.telemetry.log_parsing.levels import COMPLAINTS
+from incident_commander.telemetry.log_parsing.lines import read_line
+
+from ..client.client import ListedHost, ProbeFailed
 from .log_chunks import FetchedLog, LogChunks
 from .same_lines import without_copies
 

@@ -7,9 +7,10 @@ from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ...domain.hosts import HostReport, HostState
-from ...domain.telemetry import Gap
-from ...hosts.client import ListedHost, ProbeFailed
+from incident_commander.core.hosts import HostReport, HostState
+from incident_commander.core.telemetry import Gap
+
+from ..client.client import ListedHost, ProbeFailed
 from .host_clock import clock_offset, on_server_clock
 
 MAX_REPORT_SECONDS = 40.0

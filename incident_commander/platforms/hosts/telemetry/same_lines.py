@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 
-from ...domain.telemetry import LogRecord
+from incident_commander.core.telemetry import LogRecord
 
 MAX_COMPARED_WORDS = 6
 """How many words at the end of a message's first line are compared. A header changes only its beginning."""

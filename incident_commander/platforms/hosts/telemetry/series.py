@@ -8,9 +8,9 @@ from typing import NamedTuple
 
 import numpy as np
 
-from ...domain.base import ServiceName
-from ...domain.hosts import DiskSample, HostReport, HostSample, HostService, HostState, ServiceSample
-from ...domain.telemetry import Details, FloatArray, MetricSeries, Suspect, Window
+from incident_commander.core.base import ServiceName
+from incident_commander.core.hosts import DiskSample, HostReport, HostSample, HostService, HostState, ServiceSample
+from incident_commander.core.telemetry import Details, FloatArray, MetricSeries, Suspect, Window
 
 MIN_SAMPLES = 2
 MIN_RATE_SECONDS = 5.0

@@ -9,17 +9,18 @@ from copy import copy
 from datetime import datetime
 from typing import Self
 
-from ...domain.alert import Alert
-from ...domain.base import ServiceName, utc_now
-from ...domain.discovery.host_topology import HostsInTopology, with_hosts
-from ...domain.hosts import HostState
-from ...domain.ports import HostsReading, read_or
-from ...domain.telemetry import Change, Gap, Incomplete, LogRecord, LogSearch, Topology, Window
-from ...domain.texts.messages import some_of
-from ...domain.texts.wording import counted
-from ...hosts.client import Fleet, ListedHost
-from ..source import LastSeen, SourceState, told
-from ..topology.assumed_calls import with_assumed_calls
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import ServiceName, utc_now
+from incident_commander.core.discovery.host_topology import HostsInTopology, with_hosts
+from incident_commander.core.hosts import HostState
+from incident_commander.core.ports import HostsReading, read_or
+from incident_commander.core.telemetry import Change, Gap, Incomplete, LogRecord, LogSearch, Topology, Window
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.wording import counted
+from incident_commander.telemetry.source import LastSeen, SourceState, told
+from incident_commander.telemetry.topology.assumed_calls import with_assumed_calls
+
+from ..client.client import Fleet, ListedHost
 from .changes import host_changes
 from .choosing import MAX_HOSTS, hosts_that_matter
 from .log_chunks import LogChunks

@@ -3,8 +3,9 @@
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 
-from ....domain.hosts import HostState
-from ....domain.texts.messages import some_of
+from incident_commander.core.hosts import HostState
+from incident_commander.core.texts.messages import some_of
+
 from .events import events_on
 from .facts import HostFact, ReportingHost, machine_of
 from .states import states_on

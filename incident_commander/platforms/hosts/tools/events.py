@@ -4,7 +4,8 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
 
-from ....domain.hosts import Event, FileChange, Permissions, ServiceEvent
+from incident_commander.core.hosts import Event, FileChange, Permissions, ServiceEvent
+
 from .facts import HostFact, ReportingHost
 
 _MAX_SEPARATE_EVENTS = 2

@@ -4,9 +4,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from ....domain.base import ServiceName
-from ....domain.hosts import HostReport, HostState
-from ..diffs import diff_lines
+from incident_commander.core.base import ServiceName
+from incident_commander.core.hosts import HostReport, HostState
+from incident_commander.llm.investigation.briefing.diffs import diff_lines
 
 
 @dataclass(frozen=True, slots=True)

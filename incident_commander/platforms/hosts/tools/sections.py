@@ -4,11 +4,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
 
-from ....domain.telemetry import Observations
-from ..citations import Section
-from ..telemetry_tools import in_turns
+from incident_commander.core.telemetry import Observations
+from incident_commander.llm.investigation.citations import Section
+from incident_commander.llm.investigation.telemetry_tools import in_turns
+
+from .collecting import coverage_notes, facts_about, importance
 from .facts import HostFact
-from .reading import coverage_notes, facts_about, importance
 
 MAX_SECTION_CHARACTERS = 3_500
 """About a sixth of an overview. The events are in time order, so cutting a longer section would lose the latest."""

@@ -3,8 +3,9 @@
 from collections.abc import Iterator
 from datetime import timedelta
 
-from ....domain.hosts import Connection, Disk, Endpoint, HostService, Listener
-from ....domain.texts.wording import quantity
+from incident_commander.core.hosts import Connection, Disk, Endpoint, HostService, Listener
+from incident_commander.core.texts.wording import quantity
+
 from .facts import HostFact, ReportingHost
 from .usage import usage_of
 

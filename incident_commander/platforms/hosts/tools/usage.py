@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from itertools import pairwise
 from statistics import median
 
-from ....domain.hosts import HostService
-from ....domain.texts.wording import quantity
-from ..metric_lines import LEAD_SECONDS
+from incident_commander.core.hosts import HostService
+from incident_commander.core.texts.wording import quantity
+from incident_commander.llm.investigation.briefing.metric_lines import LEAD_SECONDS
 
 _MIN_RISE_FACTOR = 3.0
 """Smaller rises come with any change in load."""

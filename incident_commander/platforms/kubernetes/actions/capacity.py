@@ -2,12 +2,13 @@
 
 import math
 
-from ...domain.base import JsonObject
-from ...domain.cluster import Autoscaler, Node, Workload
-from ...domain.plan import Action
-from ...kube.rights import WORKLOADS
-from ..aws.operation import from_mode, number
-from ..journal import Impossible
+from incident_commander.core.base import JsonObject
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.kubernetes import Autoscaler, Node, Workload
+from incident_commander.fixes.journal import Impossible
+from incident_commander.platforms.aws.actions.operation import from_mode, number
+
+from ..client.rights import WORKLOADS
 from .operation import Operation, Target
 
 

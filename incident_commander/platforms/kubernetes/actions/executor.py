@@ -4,19 +4,20 @@ import asyncio
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
 
-from ...domain.base import JsonObject
-from ...domain.cluster import Autoscaler, Object, Pod, Workload
-from ...domain.execution import Execution
-from ...domain.plan import Action, Ended, Receipt
-from ...domain.ports import ActionFailed, Clock, OutcomeUnknown
-from ...kube.client import Kube
-from ...kube.clusters_file import Cluster
-from ...kube.errors import KubeError
-from ...kube.rights import WORKLOADS
-from ...store import Database
-from ..catalogue import Catalogue
-from ..journal import POLL, Impossible, JournalExecutor, Prepared, Running, token_of
-from ..kill_switch import kill_switch, stopped_by
+from incident_commander.core.base import JsonObject
+from incident_commander.core.fixes.execution import Execution
+from incident_commander.core.fixes.plan import Action, Ended, Receipt
+from incident_commander.core.kubernetes import Autoscaler, Object, Pod, Workload
+from incident_commander.core.ports import ActionFailed, Clock, OutcomeUnknown
+from incident_commander.core.store import Database
+from incident_commander.fixes.catalogue import Catalogue
+from incident_commander.fixes.journal import POLL, Impossible, JournalExecutor, Prepared, Running, token_of
+from incident_commander.fixes.policy.kill_switch import kill_switch, stopped_by
+
+from ..client.client import Kube
+from ..client.clusters_file import Cluster
+from ..client.errors import KubeError
+from ..client.rights import WORKLOADS
 from .capacity import Cordon, Scale, ScaleAutoscaler
 from .operation import Target
 from .templates import RaiseMemory, Restart, RollBack, Rollout

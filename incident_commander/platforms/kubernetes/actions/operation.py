@@ -7,13 +7,14 @@ from typing import Generic, TypeVar
 
 from pydantic import JsonValue
 
-from ...domain.base import JsonObject, Value
-from ...domain.cluster import Object, Template, Workload
-from ...domain.plan import Action
-from ...kube.client import Kube
-from ...kube.errors import KubeError
-from ...kube.redaction import Redactor
-from ..journal import Impossible, Progress
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.kubernetes import Object, Template, Workload
+from incident_commander.fixes.journal import Impossible, Progress
+
+from ..client.client import Kube
+from ..client.errors import KubeError
+from ..client.redaction import Redactor
 
 T = TypeVar("T", bound=Object)
 

@@ -1,13 +1,13 @@
 """Holds the questions that four agents ask about the fix for a Kubernetes defect. Each has its own."""
 
-from ..analysis.call_graph import call_graph
-from ..domain.cluster import Autoscaler, LimitRange, Node, Service, quantity, quantity_text
-from ..domain.findings import Defect
-from ..domain.texts.wording import counted, listed
-from .case import Case
-from .cures import DOUBTFUL, MAX_DEFECT_AGE, MORE_MEMORY, PLAUSIBLE, SHOWN, cure_for
-from .preference import Rating
-from .workloads import Running
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.kubernetes import Autoscaler, LimitRange, Node, Service, quantity, quantity_text
+from incident_commander.core.texts.wording import counted, listed
+from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.cures import DOUBTFUL, MAX_DEFECT_AGE, MORE_MEMORY, PLAUSIBLE, SHOWN, cure_for
+from incident_commander.fixes.agents.preference import Rating
+from incident_commander.fixes.agents.workloads import Running
 
 
 def fails_now(defect: Defect, target: Running, case: Case) -> Rating:

@@ -2,12 +2,13 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from ...domain.base import JsonObject
-from ...kube.client import Kube
-from ...kube.clusters_file import Cluster
-from ...kube.errors import KubeError
-from ...kube.rights import GITOPS, NOT_NAMESPACED, READ, rule
-from ..catalogue import Catalogue
+from incident_commander.core.base import JsonObject
+from incident_commander.fixes.catalogue import Catalogue
+
+from ..client.client import Kube
+from ..client.clusters_file import Cluster
+from ..client.errors import KubeError
+from ..client.rights import GITOPS, NOT_NAMESPACED, READ, rule
 
 GROUP = "incident-commander"
 _NO_OBJECT = "incident-commander-rights-test"

@@ -4,9 +4,10 @@ import math
 import re
 from datetime import UTC, datetime
 
-from ...domain.base import JsonObject
-from ...domain.cluster import Pod, StoredRevision, Template, Workload
-from ...domain.cluster.revisions import (
+from incident_commander.core.base import JsonObject
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.kubernetes import Pod, StoredRevision, Template, Workload
+from incident_commander.core.kubernetes.revisions import (
     RESTARTED,
     Revision,
     digest,
@@ -16,9 +17,9 @@ from ...domain.cluster.revisions import (
     same_release,
     stored_in,
 )
-from ...domain.plan import Action
-from ..aws.operation import number, refuse_forward
-from ..journal import Impossible, Progress
+from incident_commander.fixes.journal import Impossible, Progress
+from incident_commander.platforms.aws.actions.operation import number, refuse_forward
+
 from .operation import Operation
 
 _MIB = 2**20

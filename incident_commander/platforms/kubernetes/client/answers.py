@@ -2,7 +2,7 @@
 
 from typing import Generic, TypeVar
 
-from ..domain.cluster import Metadata, Object, Part
+from incident_commander.core.kubernetes import Metadata, Object, Part
 
 T = TypeVar("T", bound=Object)
 

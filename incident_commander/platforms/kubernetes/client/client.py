@@ -10,7 +10,8 @@ from urllib.parse import quote, urlsplit
 
 from pydantic import BaseModel, JsonValue, ValidationError
 
-from ..domain.cluster import Object
+from incident_commander.core.kubernetes import Object
+
 from .answers import Groups, Page, Resources, Status
 from .clusters_file import Cluster
 from .errors import KubeError

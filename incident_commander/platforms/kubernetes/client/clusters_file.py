@@ -7,10 +7,11 @@ from typing import Annotated, Literal, Self
 
 from pydantic import Field, StringConstraints, ValidationInfo, field_validator, model_validator
 
-from ..aws import Account
-from ..domain.base import ServiceName, Value
-from ..domain.cluster import service_name
-from ..domain.files.toml import TomlFile
+from incident_commander.core.aws.sdk import Account
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.files.toml import TomlFile
+from incident_commander.core.kubernetes import service_name
+
 from .rights import OPERATORS
 
 Namespace = Annotated[str, StringConstraints(pattern=r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")]

@@ -6,7 +6,8 @@ import base64
 from kubernetes.config.config_exception import ConfigException
 from kubernetes.config.incluster_config import load_incluster_config
 
-from ..aws import Account, Aws, AwsError, Camel
+from incident_commander.core.aws.sdk import Account, Aws, AwsError, Camel
+
 from .clusters_file import Cluster
 from .connection import Connection
 from .errors import KubeError

@@ -1,6 +1,6 @@
 """Defines the error that is raised when a request to a cluster fails."""
 
-from ..domain.ports import CallFailed
+from incident_commander.core.ports import CallFailed
 
 
 class KubeError(CallFailed):

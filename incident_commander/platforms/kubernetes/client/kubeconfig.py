@@ -19,9 +19,10 @@ from kubernetes.config.kube_config import KubeConfigLoader
 from pydantic import ConfigDict, Field, ValidationError
 from urllib3.util import make_headers
 
-from ..domain.base import JsonObject, utc_now
-from ..domain.files.text import decoded
-from ..domain.texts.toml_text import nearest
+from incident_commander.core.base import JsonObject, utc_now
+from incident_commander.core.files.text import decoded
+from incident_commander.core.files.toml_text import nearest
+
 from .connection import RENEW_SECONDS, Connection
 from .errors import KubeError
 from .login_plugin import Entry, Plugin, log_in

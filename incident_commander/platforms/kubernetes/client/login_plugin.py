@@ -9,7 +9,8 @@ from typing import Self
 from pydantic import AwareDatetime, BaseModel, ConfigDict, Field, ValidationError, model_validator
 from pydantic.alias_generators import to_camel
 
-from ..domain.base import JsonObject
+from incident_commander.core.base import JsonObject
+
 from .errors import KubeError
 
 LONGEST_QUOTE = 400

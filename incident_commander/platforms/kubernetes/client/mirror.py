@@ -4,7 +4,8 @@ import logging
 import time
 from typing import Generic, TypeVar
 
-from ..domain.cluster import Object, Part
+from incident_commander.core.kubernetes import Object, Part
+
 from .client import PAGE, Kube
 from .errors import KubeError
 

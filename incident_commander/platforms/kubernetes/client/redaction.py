@@ -9,8 +9,8 @@ from typing import TypeVar
 
 from pydantic import ValidationError
 
-from ..domain.base import JsonObject
-from ..domain.cluster import (
+from incident_commander.core.base import JsonObject
+from incident_commander.core.kubernetes import (
     ClusterState,
     Container,
     Event,
@@ -27,12 +27,13 @@ from ..domain.cluster import (
     Workload,
     service_name,
 )
-from ..domain.cluster.pods import Variable
-from ..domain.cluster.revisions import RESTARTED, digest, restarted
-from ..domain.cluster.workloads import RevisionData, WorkloadSpec
-from ..domain.texts.redaction import redact_secrets
-from ..domain.texts.secret_patterns import HIDDEN
-from ..domain.texts.variables import is_setting, public_part
+from incident_commander.core.kubernetes.pods import Variable
+from incident_commander.core.kubernetes.revisions import RESTARTED, digest, restarted
+from incident_commander.core.kubernetes.workloads import RevisionData, WorkloadSpec
+from incident_commander.core.privacy.redaction import redact_secrets
+from incident_commander.core.privacy.secret_patterns import HIDDEN
+from incident_commander.core.privacy.variables import is_setting, public_part
+
 from .variables import Redactor, Redactors
 
 __all__ = ["Redactor", "Redactors", "is_setting", "redacted"]

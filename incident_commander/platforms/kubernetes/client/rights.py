@@ -2,8 +2,8 @@
 
 import json
 
-from ..domain.base import JsonObject
-from ..domain.cluster import KINDS, Workload
+from incident_commander.core.base import JsonObject
+from incident_commander.core.kubernetes import KINDS, Workload
 
 READ = {kind.resource: kind.api_version for kind in KINDS.values()}
 """The API version of each resource that is read. Secrets and ConfigMaps are never read."""

@@ -5,11 +5,11 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable
 
-from ..domain.base import ServiceName
-from ..domain.cluster import ClusterState, Container, Job, Pod, Workload
-from ..domain.texts.redaction import redact_secrets
-from ..domain.texts.secret_patterns import HIDDEN
-from ..domain.texts.variables import SECRET_NAME, public_part
+from incident_commander.core.base import ServiceName
+from incident_commander.core.kubernetes import ClusterState, Container, Job, Pod, Workload
+from incident_commander.core.privacy.redaction import redact_secrets
+from incident_commander.core.privacy.secret_patterns import HIDDEN
+from incident_commander.core.privacy.variables import SECRET_NAME, public_part
 
 _PUBLIC_NAME = re.compile(
     r"(?:^|_)(?:host|hostname|name|namespace|service|env|environment|level|region|version)$", re.I

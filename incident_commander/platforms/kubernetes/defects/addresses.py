@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from ...domain.cluster import Container, Template
+from incident_commander.core.kubernetes import Container, Template
 
 _NAMES_ADDRESS = re.compile(r"host|addr|url|uri|endpoint|server|broker|dsn|upstream", re.IGNORECASE)
 _ADDRESS = re.compile(r"(?:^|//+|[@,])([a-z][a-z0-9.-]*)(?::(\d{1,5}))?(?=$|[/,?])")

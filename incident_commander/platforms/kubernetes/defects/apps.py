@@ -6,8 +6,8 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
 
-from ...domain.base import ServiceName
-from ...domain.cluster import (
+from incident_commander.core.base import ServiceName
+from incident_commander.core.kubernetes import (
     KINDS,
     ClusterState,
     Container,
@@ -19,8 +19,8 @@ from ...domain.cluster import (
     Template,
     Workload,
 )
-from ...domain.cluster.parts import ManagedMetadata
-from ...domain.cluster.workloads import Managed, WorkloadSpec, WorkloadStatus
+from incident_commander.core.kubernetes.parts import ManagedMetadata
+from incident_commander.core.kubernetes.workloads import Managed, WorkloadSpec, WorkloadStatus
 
 
 @dataclass(eq=False)

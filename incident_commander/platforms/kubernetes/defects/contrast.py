@@ -4,9 +4,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import timedelta
 
-from ...domain.cluster import Container, Node, Pod, Workload
-from ...domain.cluster.revisions import history
-from ...domain.texts.wording import listed
+from incident_commander.core.kubernetes import Container, Node, Pod, Workload
+from incident_commander.core.kubernetes.revisions import history
+from incident_commander.core.texts.wording import listed
+
 from .apps import App
 from .failing_pods import has_just_ended
 from .node_agents import missing_agents

@@ -4,13 +4,14 @@ from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
 from datetime import timedelta
 
-from ...domain.base import ServiceName
-from ...domain.cluster import ClusterState
-from ...domain.findings import Defect
-from ...domain.telemetry import LogRecord
-from ..call_graph import reached_from
-from ..defects.checking import run_checks
-from ..defects.detected import CERTAIN, DetectedDefect
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.kubernetes import ClusterState
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.diagnosis.call_graph import reached_from
+from incident_commander.diagnosis.defects.checking import run_checks
+from incident_commander.diagnosis.defects.detected import CERTAIN, DetectedDefect
+
 from .checks import CHECKS
 from .checks.control_plane import is_component
 from .checks.operators import with_reports

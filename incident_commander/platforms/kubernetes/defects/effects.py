@@ -5,9 +5,10 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from datetime import timedelta
 
-from ...domain.base import ServiceName
-from ..call_graph import reached_from
-from ..defects.detected import DetectedDefect
+from incident_commander.core.base import ServiceName
+from incident_commander.diagnosis.call_graph import reached_from
+from incident_commander.diagnosis.defects.detected import DetectedDefect
+
 from .view import Cluster
 
 _MAX_GAP = timedelta(hours=1)

@@ -4,11 +4,12 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
-from ...domain.cluster import Container, Service, ServiceAccount
-from ...domain.findings import FaultKind
-from ..defects.detected import DetectedDefect
-from ..meaning.errors import fault_in
-from ..meaning.observation_kinds import NOT_REACHED, OF_CLOUD_ROLE
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.kubernetes import Container, Service, ServiceAccount
+from incident_commander.diagnosis.defects.detected import DetectedDefect
+from incident_commander.diagnosis.meaning.errors import fault_in
+from incident_commander.diagnosis.meaning.observation_kinds import NOT_REACHED, OF_CLOUD_ROLE
+
 from .addresses import Address, addresses_in
 from .apps import App
 from .failing_pods import SETTLED, FailingPods

@@ -3,8 +3,8 @@
 import re
 from collections.abc import Sequence
 
-from ...domain.cluster import KINDS, ClusterState, Event
-from ...domain.telemetry import LogRecord
+from incident_commander.core.kubernetes import KINDS, ClusterState, Event
+from incident_commander.core.telemetry import LogRecord
 
 _OBJECT = re.compile(rf"({'|'.join(KINDS)}|Endpoints)[/ ]")
 _REASON = re.compile(r"[A-Z][A-Za-z]+: ")

@@ -7,7 +7,8 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ...domain.cluster import Container, ContainerStatus, Event, Object, Pod
+from incident_commander.core.kubernetes import Container, ContainerStatus, Event, Object, Pod
+
 from .apps import App
 
 SETTLED = timedelta(minutes=10)

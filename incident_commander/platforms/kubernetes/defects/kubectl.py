@@ -4,7 +4,8 @@ import json
 import shlex
 from collections.abc import Mapping
 
-from ...domain.cluster import Container, Object, Workload
+from incident_commander.core.kubernetes import Container, Object, Workload
+
 from .apps import App
 
 

@@ -5,10 +5,21 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from ...domain.cluster import Container, Custom, DaemonSet, LimitRange, Object, Pod, PodSpec, Template, quantity
-from ...domain.cluster.revisions import history
-from ...domain.cluster.workloads import Workload
-from ..defects.detected import DetectedDefect, PodValue
+from incident_commander.core.kubernetes import (
+    Container,
+    Custom,
+    DaemonSet,
+    LimitRange,
+    Object,
+    Pod,
+    PodSpec,
+    Template,
+    quantity,
+)
+from incident_commander.core.kubernetes.revisions import history
+from incident_commander.core.kubernetes.workloads import Workload
+from incident_commander.diagnosis.defects.detected import DetectedDefect, PodValue
+
 from .apps import App
 from .failing_pods import FailingPods
 from .view import Cluster

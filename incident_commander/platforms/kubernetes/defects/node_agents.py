@@ -3,8 +3,9 @@
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
 
-from ...domain.cluster import DaemonSet, Node, Pod
-from ...domain.texts.wording import listed
+from incident_commander.core.kubernetes import DaemonSet, Node, Pod
+from incident_commander.core.texts.wording import listed
+
 from .output import is_error, quote_fully
 from .view import Cluster
 

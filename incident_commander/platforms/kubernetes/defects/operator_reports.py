@@ -4,8 +4,9 @@ import re
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ...domain.cluster import KINDS, Condition, Custom, Event
-from ...domain.cluster.custom import PHASE
+from incident_commander.core.kubernetes import KINDS, Condition, Custom, Event
+from incident_commander.core.kubernetes.custom import PHASE
+
 from .output import quote_fully
 
 _MAX_WARNING_AGE = timedelta(minutes=20)

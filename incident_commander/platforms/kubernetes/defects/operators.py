@@ -6,7 +6,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 
-from ...domain.cluster import KINDS, Custom, Event, Metadata, PersistentVolume, Reference
+from incident_commander.core.kubernetes import KINDS, Custom, Event, Metadata, PersistentVolume, Reference
+
 from .apps import App
 from .operator_reports import Report, read_report
 from .used_objects import PASSIVE_KINDS, Key, key_of, used_by, with_owner

@@ -4,9 +4,10 @@ import re
 from datetime import timedelta
 from itertools import filterfalse, islice
 
-from ...domain.telemetry import LAST_WORDS, LogRecord
-from ..meaning.errors import fault_in, parse_error
-from ..words import quoted
+from incident_commander.core.telemetry import LAST_WORDS, LogRecord
+from incident_commander.diagnosis.meaning.errors import fault_in, parse_error
+from incident_commander.diagnosis.words import quoted
+
 from .failing_pods import SETTLED, FailingPods
 from .view import Cluster
 

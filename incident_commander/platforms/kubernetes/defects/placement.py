@@ -11,8 +11,9 @@ from dataclasses import dataclass, field
 from functools import cached_property, partial
 from typing import NamedTuple
 
-from ...domain.cluster import Claim, Node, PersistentVolume, Pod, Selector, quantity
-from ...domain.cluster.placement import PodTerm, Spread, Taint
+from incident_commander.core.kubernetes import Claim, Node, PersistentVolume, Pod, Selector, quantity
+from incident_commander.core.kubernetes.placement import PodTerm, Spread, Taint
+
 from .provisioning import is_leaving
 from .quotas import requested
 from .view import Cluster

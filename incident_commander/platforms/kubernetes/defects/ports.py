@@ -2,7 +2,7 @@
 
 import re
 
-from ...domain.cluster import Template
+from incident_commander.core.kubernetes import Template
 
 _LISTEN_PORT_VARIABLE = re.compile(r"((SERVER|HTTP|GRPC|LISTEN|APP|MANAGEMENT_SERVER|METRICS|HEALTH|ADMIN)_)?PORT")
 

@@ -3,8 +3,8 @@
 import re
 from datetime import UTC, datetime, timedelta
 
-from ...domain.cluster import Node, Pod
-from ...domain.cluster.placement import Taint
+from incident_commander.core.kubernetes import Node, Pod
+from incident_commander.core.kubernetes.placement import Taint
 
 ZONE = "topology.kubernetes.io/zone"
 ARCHITECTURE = "kubernetes.io/arch"

@@ -2,7 +2,8 @@
 
 from typing import NamedTuple
 
-from ...domain.cluster import PodSpec, ResourceQuota, quantity
+from incident_commander.core.kubernetes import PodSpec, ResourceQuota, quantity
+
 from .view import Cluster
 
 

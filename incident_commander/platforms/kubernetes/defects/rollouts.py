@@ -3,11 +3,12 @@
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from ...domain.cluster import Container, Pod, Template, Workload, quantity
-from ...domain.cluster.revisions import Revision, history, same_release
-from ...domain.texts.wording import listed
-from ..defects.detected import Aspect, DetectedDefect, anything
-from ..first_symptoms import is_clearly_after
+from incident_commander.core.kubernetes import Container, Pod, Template, Workload, quantity
+from incident_commander.core.kubernetes.revisions import Revision, history, same_release
+from incident_commander.core.texts.wording import listed
+from incident_commander.diagnosis.defects.detected import Aspect, DetectedDefect, anything
+from incident_commander.diagnosis.first_symptoms import is_clearly_after
+
 from .apps import App
 from .kubectl import on
 from .safety import describe, source_of

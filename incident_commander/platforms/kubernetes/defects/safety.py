@@ -4,9 +4,10 @@ import re
 import shlex
 from dataclasses import replace
 
-from ...domain.cluster import KINDS, Object, Pod, Reference, Service
-from ...domain.cluster.workloads import Managed
-from ..defects.detected import DetectedDefect, side_note_on_response
+from incident_commander.core.kubernetes import KINDS, Object, Pod, Reference, Service
+from incident_commander.core.kubernetes.workloads import Managed
+from incident_commander.diagnosis.defects.detected import DetectedDefect, side_note_on_response
+
 from .kubectl import kubectl, on
 from .mutations import mutation_behind
 from .view import Cluster

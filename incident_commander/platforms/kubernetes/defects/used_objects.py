@@ -2,7 +2,16 @@
 
 from collections.abc import Iterator
 
-from ...domain.cluster import Autoscaler, Claim, Ingress, Object, PersistentVolume, Service, ServiceAccount
+from incident_commander.core.kubernetes import (
+    Autoscaler,
+    Claim,
+    Ingress,
+    Object,
+    PersistentVolume,
+    Service,
+    ServiceAccount,
+)
+
 from .apps import App
 from .view import Cluster
 

@@ -8,10 +8,21 @@ from datetime import datetime
 from functools import cached_property
 from typing import TypeVar, cast
 
-from ...domain.base import ServiceName
-from ...domain.cluster import ClusterState, DaemonSet, EndpointSlice, Event, Node, Object, Pod, Selector, Service
-from ...domain.telemetry import LogRecord
-from ..first_symptoms import FirstSymptoms
+from incident_commander.core.base import ServiceName
+from incident_commander.core.kubernetes import (
+    ClusterState,
+    DaemonSet,
+    EndpointSlice,
+    Event,
+    Node,
+    Object,
+    Pod,
+    Selector,
+    Service,
+)
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.diagnosis.first_symptoms import FirstSymptoms
+
 from .addresses import Address, addresses_in
 from .apps import App, apps_in
 from .failing_pods import FailingPods, failing_pods_of

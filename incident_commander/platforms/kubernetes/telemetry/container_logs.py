@@ -10,15 +10,16 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from ...domain.cluster import ClusterState, Event, Pod
-from ...domain.telemetry import LAST_WORDS, LogRecord, Window, as_sample
-from ...kube.client import Kube
-from ...kube.errors import KubeError
-from ...kube.redaction import Redactors
-from ..fields import moment
-from ..log_parsing.continuations import with_headers_joined
-from ..log_parsing.lines import read_line
-from ..log_parsing.records import fields_in, time_in
+from incident_commander.core.kubernetes import ClusterState, Event, Pod
+from incident_commander.core.telemetry import LAST_WORDS, LogRecord, Window, as_sample
+from incident_commander.telemetry.fields import moment
+from incident_commander.telemetry.log_parsing.continuations import with_headers_joined
+from incident_commander.telemetry.log_parsing.lines import read_line
+from incident_commander.telemetry.log_parsing.records import fields_in, time_in
+
+from ..client.client import Kube
+from ..client.errors import KubeError
+from ..client.redaction import Redactors
 from .states import chronic_pods, has_failed
 
 MOST_LOGS = 48

@@ -2,11 +2,12 @@
 
 import asyncio
 
-from ...domain.cluster import Custom, Object
-from ...kube.client import Kube
-from ...kube.errors import KubeError
-from ...kube.mirror import Mirror
-from ..ttl_cache import TtlCache
+from incident_commander.core.kubernetes import Custom, Object
+from incident_commander.telemetry.ttl_cache import TtlCache
+
+from ..client.client import Kube
+from ..client.errors import KubeError
+from ..client.mirror import Mirror
 
 _DISCOVERY_SECONDS = 300.0
 """How long it may take until a newly installed operator is noticed."""

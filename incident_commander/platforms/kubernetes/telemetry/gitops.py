@@ -7,14 +7,15 @@ from datetime import datetime, timedelta
 
 from pydantic import Field
 
-from ...analysis.changes.reverting import COMMIT
-from ...domain.base import UtcDatetime
-from ...domain.cluster import Object
-from ...domain.cluster.parts import Part
-from ...domain.telemetry import Change, Gap, GitOps
-from ...kube.client import Kube
-from ...kube.errors import KubeError
-from ..repositories.revisions import revision_of
+from incident_commander.core.base import UtcDatetime
+from incident_commander.core.kubernetes import Object
+from incident_commander.core.kubernetes.parts import Part
+from incident_commander.core.telemetry import Change, Gap, GitOps
+from incident_commander.diagnosis.changes.reverting import COMMIT
+from incident_commander.telemetry.repositories.revisions import revision_of
+
+from ..client.client import Kube
+from ..client.errors import KubeError
 
 _ARGO_NAMESPACE = "argocd"
 """The default namespace of an Argo CD Application, used when an annotation does not specify a namespace."""

@@ -7,14 +7,15 @@ from datetime import datetime, timedelta
 
 from pydantic import JsonValue
 
-from ...analysis.changes.managers import gitops_of
-from ...domain.base import JsonObject
-from ...domain.cluster import ClusterState, Manager, Pod, StoredRevision, Template, Workload
-from ...domain.cluster.revisions import Revision, history, restarted, same_release
-from ...domain.restore_diffs import CUT_NOTE
-from ...domain.telemetry import Change, ChangeKind, ReleaseStep, Window, steps_from
-from ...domain.texts.secret_patterns import HIDDEN
-from ...kube.redaction import is_setting
+from incident_commander.core.base import JsonObject
+from incident_commander.core.fixes.restore_diffs import CUT_NOTE
+from incident_commander.core.kubernetes import ClusterState, Manager, Pod, StoredRevision, Template, Workload
+from incident_commander.core.kubernetes.revisions import Revision, history, restarted, same_release
+from incident_commander.core.privacy.secret_patterns import HIDDEN
+from incident_commander.core.telemetry import Change, ChangeKind, ReleaseStep, Window, steps_from
+from incident_commander.diagnosis.changes.managers import gitops_of
+
+from ..client.redaction import is_setting
 from .states import is_failing
 
 _Path = tuple[str, ...]

@@ -6,22 +6,23 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from decimal import Decimal
 
-from ...analysis.cluster.defects import causes_in
-from ...analysis.cluster.view import Cluster
-from ...analysis.defects.lasting import lasting
-from ...domain.cluster import KINDS, ClusterState, Object
-from ...domain.ports import SourceUnavailable
-from ...domain.risk import Capacities, Capacity
-from ...domain.telemetry import Change, Gap, Incomplete, LogRecord, Signal, Topology, Window, gaps_of
-from ...domain.texts.wording import counted, listed
-from ...kube.answers import Page
-from ...kube.client import Kube
-from ...kube.errors import KubeError
-from ...kube.mirror import Mirror
-from ...kube.redaction import redacted
-from ...kube.rights import READ, WORKLOADS
-from ..source import LastSeen, SourceState
-from ..ttl_cache import TtlCache
+from incident_commander.core.diagnosis.risk import Capacities, Capacity
+from incident_commander.core.kubernetes import KINDS, ClusterState, Object
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Change, Gap, Incomplete, LogRecord, Signal, Topology, Window, gaps_of
+from incident_commander.core.texts.wording import counted, listed
+from incident_commander.diagnosis.defects.lasting import lasting
+from incident_commander.telemetry.source import LastSeen, SourceState
+from incident_commander.telemetry.ttl_cache import TtlCache
+
+from ..client.answers import Page
+from ..client.client import Kube
+from ..client.errors import KubeError
+from ..client.mirror import Mirror
+from ..client.redaction import redacted
+from ..client.rights import READ, WORKLOADS
+from ..defects.defects import causes_in
+from ..defects.view import Cluster
 from .container_logs import container_logs, with_chronic_pods
 from .custom_resources import CustomResources
 from .gitops import with_commits

@@ -2,8 +2,8 @@
 
 from datetime import datetime, timedelta
 
-from ...domain.cluster import ClusterState, ContainerStatus, Event, Pod
-from ...domain.telemetry import Window
+from incident_commander.core.kubernetes import ClusterState, ContainerStatus, Event, Pod
+from incident_commander.core.telemetry import Window
 
 _STARTING = ("ContainerCreating", "PodInitializing")
 _SETTLED = timedelta(minutes=10)

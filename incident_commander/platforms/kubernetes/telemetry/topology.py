@@ -3,11 +3,12 @@
 import re
 from collections import defaultdict
 
-from ...analysis.cluster.addresses import addresses_in
-from ...domain import telemetry
-from ...domain.base import ServiceName
-from ...domain.cluster import ClusterState, Ingress, Service, Template, Workload
-from ...domain.telemetry import ServiceKind, Topology
+from incident_commander.core import telemetry
+from incident_commander.core.base import ServiceName
+from incident_commander.core.kubernetes import ClusterState, Ingress, Service, Template, Workload
+from incident_commander.core.telemetry import ServiceKind, Topology
+
+from ..defects.addresses import addresses_in
 
 _IMAGES: dict[ServiceKind, str] = {
     "database": r"postgres(ql)?|spilo.*|mysql|mariadb|mongo(db)?|cassandra|cockroach|(elastic|open)search|etcd",

@@ -7,21 +7,22 @@ from typing import Annotated
 
 import typer
 
-from ...actions.catalogue import load_catalogue
-from ...backtest.confirming import Confirmation, NotConfirmed
-from ...backtest.folder import MOST_DAYS, Backtests, Folder, Request, UnknownBacktest
-from ...backtest.past import Stopped
-from ...backtest.practice_past import MOST_INCIDENTS
-from ...backtest.service import Backtesting, fill_in, report_in
-from ...backtest.sheet import file_bytes, sheet_of
-from ...backtest.teaching import require_real, teach
-from ...backtest.wording import period, report_lines
-from ...domain.settings import read_settings
-from ...domain.spreadsheet import BadSheet
-from ...domain.texts.wording import counted
-from ...practice.trust import installed_ladder
-from ...store import Database
-from ...views.case_text import printable
+from incident_commander.core.settings import read_settings
+from incident_commander.core.spreadsheet import BadSheet
+from incident_commander.core.store import Database
+from incident_commander.core.texts.wording import counted
+from incident_commander.demo.backtest.past import MOST_INCIDENTS
+from incident_commander.demo.runs.trust import installed_ladder
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.incidents.backtest.confirming import Confirmation, NotConfirmed
+from incident_commander.incidents.backtest.folder import MOST_DAYS, Backtests, Folder, Request, UnknownBacktest
+from incident_commander.incidents.backtest.past import Stopped
+from incident_commander.incidents.backtest.service import Backtesting, fill_in, report_in
+from incident_commander.incidents.backtest.sheet import file_bytes, sheet_of
+from incident_commander.incidents.backtest.teaching import require_real, teach
+from incident_commander.incidents.backtest.wording import period, report_lines
+from incident_commander.web.views.terminal.case_text import printable
+
 from ..exits import exit_on
 from ..installed import on_database, person, why
 from ..options import AsJson

@@ -10,28 +10,29 @@ from pathlib import Path
 
 import typer
 
-from ...actions.catalogue import load_catalogue
-from ...backtest.exports import read_export
-from ...backtest.folder import Backtests, Folder, Request
-from ...backtest.history import read_connected
-from ...backtest.outcomes import Outcomes
-from ...backtest.past import Patience
-from ...backtest.practice import practice_subject
-from ...backtest.practice_past import PERIOD, PracticePast
-from ...backtest.running import ASK_FIRST, Progress, Subject, recording_progress, run_backtest
-from ...backtest.sheet import outcomes_in
-from ...connections import live_environment_of, service_names, sources_of
-from ...domain.alert import Alert
-from ...domain.base import utc_now
-from ...domain.settings import Settings
-from ...domain.telemetry import Window
-from ...onboarding.saved import load_saved
-from ...operating.data_folder import prepare_data_folder
-from ...operating.logs import log_to_stderr
-from ...response.workers import Workers
-from ...store import migrate
-from ...store.url import sqlite_file
-from ...telemetry.recorded_changes import RecordedChanges
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import utc_now
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import migrate
+from incident_commander.core.store.url import sqlite_file
+from incident_commander.core.telemetry import Window
+from incident_commander.demo.backtest.history import practice_subject
+from incident_commander.demo.backtest.past import PERIOD, PracticePast
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.incidents.backtest.exports import read_export
+from incident_commander.incidents.backtest.folder import Backtests, Folder, Request
+from incident_commander.incidents.backtest.history import read_connected
+from incident_commander.incidents.backtest.outcomes import Outcomes
+from incident_commander.incidents.backtest.past import Patience
+from incident_commander.incidents.backtest.running import ASK_FIRST, Progress, Subject, recording_progress, run_backtest
+from incident_commander.incidents.backtest.sheet import outcomes_in
+from incident_commander.incidents.workers import Workers
+from incident_commander.server.connections import live_environment_of, service_names, sources_of
+from incident_commander.server.operating.data_folder import prepare_data_folder
+from incident_commander.server.operating.logs import log_to_stderr
+from incident_commander.telemetry.recorded_changes import RecordedChanges
+from incident_commander.web.setup.saved import load_saved
+
 from ..installed import open_database
 
 

@@ -5,11 +5,12 @@ from typing import Annotated
 
 import typer
 
-from ...backtest.folder import MOST_DAYS
-from ...backtest.shadow import shadow_report
-from ...backtest.wording import period, report_lines
-from ...domain.base import utc_now
-from ...domain.telemetry import Window
+from incident_commander.core.base import utc_now
+from incident_commander.core.telemetry import Window
+from incident_commander.incidents.backtest.folder import MOST_DAYS
+from incident_commander.incidents.backtest.shadow import shadow_report
+from incident_commander.incidents.backtest.wording import period, report_lines
+
 from ..installed import on_database
 from ..options import AsJson
 

@@ -11,12 +11,12 @@ from pathlib import Path
 
 import typer
 
-from ...domain.health import SETUP_PATH, HealthRow
-from ...domain.settings import BadSettings, Settings
-from ...operating.saved_settings import existing_database, with_saved_model
-from ...reasoning.endpoints.endpoint import missing_package
-from ...reasoning.services import configured
-from ...store import Database, migrate
+from incident_commander.core.health import SETUP_PATH, HealthRow
+from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.core.store import Database, migrate
+from incident_commander.llm.endpoints.endpoint import missing_package
+from incident_commander.llm.services import configured
+from incident_commander.server.operating.saved_settings import existing_database, with_saved_model
 
 _SETUP_STEP = f"{SETUP_PATH}#ai"
 _HOW_TO_TEST = "test it with `doctor --aws`"
@@ -39,8 +39,8 @@ def ai_rows(settings: Settings) -> tuple[HealthRow, ...]:
 
 def model_test_row(settings: Settings) -> HealthRow:
     """Have the model investigate a recorded incident, print the progress, and return the result."""
-    from ...onboarding.model_check import check_model
-    from ...reasoning.models import ModelsError
+    from incident_commander.llm.models import ModelsError
+    from incident_commander.web.setup.model_check import check_model
 
     settings = with_saved_model(settings)
     if settings.ai == "off":
@@ -80,10 +80,10 @@ async def _usage_database(settings: Settings) -> AsyncIterator[Database]:
 
 
 def _endpoint_rows(settings: Settings) -> tuple[HealthRow, ...]:
-    from ...reasoning.costs.prices import load_prices
-    from ...reasoning.endpoints.check import check_endpoint
-    from ...reasoning.endpoints.endpoint import endpoint_of
-    from ...reasoning.endpoints.provider import EndpointProvider
+    from incident_commander.llm.costs.prices import load_prices
+    from incident_commander.llm.endpoints.check import check_endpoint
+    from incident_commander.llm.endpoints.endpoint import endpoint_of
+    from incident_commander.llm.endpoints.provider import EndpointProvider
 
     try:
         endpoint = endpoint_of(settings)
@@ -103,7 +103,7 @@ def _models(settings: Settings) -> HealthRow:
             detail="only local analysis is used; set IC_AI=aws, openai or anthropic, or connect a model in Setup",
             link=_SETUP_STEP,
         )
-    from ...reasoning.models import ModelsError, load_models
+    from incident_commander.llm.models import ModelsError, load_models
 
     try:
         load_models().with_ids(settings.model_ids)

@@ -9,15 +9,16 @@ from typing import get_args
 
 import typer
 
-from ..aws import AwsError
-from ..domain.settings import Settings
-from ..domain.texts.wording import counted
-from ..onboarding.checks import check_ai_services
-from ..reasoning.services_check import ServicesCheck
-from ..telemetry.aws.checkup.reading import SCANNED_MINUTES
-from ..telemetry.aws.checkup.results import AccountCheck, Finding, Outcome, ReadCheck, bug_report
-from ..telemetry.aws.logs import MAX_SAMPLED_GROUPS
-from ..views.terminal import shortlist, wrapped
+from incident_commander.core.aws.sdk import AwsError
+from incident_commander.core.settings import Settings
+from incident_commander.core.texts.wording import counted
+from incident_commander.llm.services_check import ServicesCheck
+from incident_commander.platforms.aws.checkup.results import AccountCheck, Finding, Outcome, ReadCheck, bug_report
+from incident_commander.platforms.aws.checkup.trial_reads import SCANNED_MINUTES
+from incident_commander.platforms.aws.telemetry.logs import MAX_SAMPLED_GROUPS
+from incident_commander.web.setup.checks import check_ai_services
+from incident_commander.web.views.terminal.layout import shortlist, wrapped
+
 from .aws_services import aws_sources_or_default, told
 
 _COST = (

@@ -7,18 +7,18 @@ from pathlib import Path
 
 import typer
 
-from ..actions.policy import DenyAll
-from ..aws import Aws, AwsError, Handlers
-from ..aws.fixtures import FixtureRecorder
-from ..connections import aws_sources_of
-from ..domain.permission import policy_document
-from ..domain.settings import Settings
-from ..domain.usage import Cost
-from ..onboarding.checks import check_ai_services
-from ..reasoning.services_check import Check, ServicesCheck
-from ..response.observe import observe
-from ..telemetry.aws import AwsSource
-from ..telemetry.sources import Sources, connected, with_aws
+from incident_commander.core.aws.permission import policy_document
+from incident_commander.core.aws.sdk import Aws, AwsError, Handlers
+from incident_commander.core.aws.sdk.fixtures import FixtureRecorder
+from incident_commander.core.llm.usage import Cost
+from incident_commander.core.settings import Settings
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
+from incident_commander.llm.services_check import Check, ServicesCheck
+from incident_commander.platforms.aws.telemetry import AwsSource
+from incident_commander.server.connections import aws_sources_of
+from incident_commander.telemetry.sources import Sources, connected, with_aws
+from incident_commander.web.setup.checks import check_ai_services
 
 
 def print_services(settings: Settings, *, as_json: bool, handlers: Handlers | None = None) -> bool:

@@ -5,10 +5,10 @@ import re
 import typer
 import yaml  # type: ignore[import-untyped]
 
-from ...actions.catalogue import load_catalogue
-from ...actions.kubernetes.roles import roles_for
-from ...domain.settings import Settings
-from ...kube.clusters_file import Cluster, load_clusters
+from incident_commander.core.settings import Settings
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.platforms.kubernetes.actions.roles import roles_for
+from incident_commander.platforms.kubernetes.client.clusters_file import Cluster, load_clusters
 
 
 def print_roles(settings: Settings, cluster: str, service_account: str) -> None:

@@ -2,17 +2,17 @@
 
 import asyncio
 
-from ...actions.policy import DenyAll
-from ...business.assessor import ROW, known_services
-from ...business.cost_file import CostFileError, load_costs
-from ...business.impact import INDUSTRY_DEFAULT
-from ...connections import service_names, sources_of
-from ...domain.health import HealthRow
-from ...domain.settings import Settings
-from ...domain.texts.wording import counted
-from ...onboarding.saved import Saved
-from ...telemetry.sources import connected
-from ...telemetry.unconfigured import NoTelemetry
+from incident_commander.core.health import HealthRow
+from incident_commander.core.settings import Settings
+from incident_commander.core.texts.wording import counted
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.impact.assessor import ROW, known_services
+from incident_commander.incidents.impact.cost_file import CostFileError, load_costs
+from incident_commander.incidents.impact.impact import INDUSTRY_DEFAULT
+from incident_commander.server.connections import service_names, sources_of
+from incident_commander.telemetry.sources import connected
+from incident_commander.telemetry.unconfigured import NoTelemetry
+from incident_commander.web.setup.saved import Saved
 
 
 def cost_row(settings: Settings, saved: Saved) -> HealthRow:

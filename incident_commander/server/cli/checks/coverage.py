@@ -4,16 +4,16 @@ import asyncio
 
 import typer
 
-from ...actions.policy import DenyAll
-from ...connections import sources_of
-from ...domain.settings import Settings
-from ...domain.telemetry import Gap
-from ...onboarding.coverage import Coverage, read_coverage
-from ...onboarding.saved import Saved
-from ...operating.saved_settings import saved_settings
-from ...telemetry.prometheus import PrometheusSource
-from ...telemetry.unconfigured import NoTelemetry
-from ...views.coverage import coverage_text
+from incident_commander.core.settings import Settings
+from incident_commander.core.telemetry import Gap
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.server.connections import sources_of
+from incident_commander.server.operating.saved_settings import saved_settings
+from incident_commander.telemetry.prometheus import PrometheusSource
+from incident_commander.telemetry.unconfigured import NoTelemetry
+from incident_commander.web.setup.coverage import Coverage, read_coverage
+from incident_commander.web.setup.saved import Saved
+from incident_commander.web.views.setup.coverage import coverage_text
 
 
 def print_coverage(settings: Settings, *, as_json: bool) -> bool:

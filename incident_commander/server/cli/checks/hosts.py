@@ -6,13 +6,13 @@ import uuid
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 
-from ...domain.health import HealthRow
-from ...domain.hosts import HostReport
-from ...domain.settings import Settings
-from ...domain.telemetry import gaps_of
-from ...hosts.client import Fleet, ListedHost, ProbeFailed
-from ...hosts.fleet import load_fleet
-from ...hosts.hosts_file import HostsError
+from incident_commander.core.health import HealthRow
+from incident_commander.core.hosts import HostReport
+from incident_commander.core.settings import Settings
+from incident_commander.core.telemetry import gaps_of
+from incident_commander.platforms.hosts.client.client import Fleet, ListedHost, ProbeFailed
+from incident_commander.platforms.hosts.client.fleet import load_fleet
+from incident_commander.platforms.hosts.client.hosts_file import HostsError
 
 MAX_CHECKED_HOSTS = 20
 """All of them are asked at once. In a larger fleet, each run checks a new random sample."""

@@ -6,11 +6,12 @@ from collections.abc import Sequence
 
 import typer
 
-from ..actions.aws import load_resources
-from ..aws import Aws, AwsError, Limits
-from ..domain.permission import Statement, Where, policy_document
-from ..domain.settings import Settings
-from ..operating.saved_settings import saved_settings
+from incident_commander.core.aws.permission import Statement, Where, policy_document
+from incident_commander.core.aws.sdk import Aws, AwsError, Limits
+from incident_commander.core.settings import Settings
+from incident_commander.platforms.aws.actions import load_resources
+from incident_commander.server.operating.saved_settings import saved_settings
+
 from .permissions import lookup_statements, statements_for
 
 MANAGED_CHARACTERS, INLINE_CHARACTERS = 6_144, 10_240

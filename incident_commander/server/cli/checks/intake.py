@@ -5,13 +5,14 @@ from collections.abc import Sequence
 import httpx
 from pydantic import SecretStr
 
-from ...access.open_intake import intake_row
-from ...domain.health import HealthRow
-from ...domain.settings import Settings
-from ...domain.texts.wording import counted
-from ...ingest.sources.pagerduty import ROUTING_KEY_CHARACTERS
-from ...ingest.webhooks.examples import every_example_problem
-from ...ingest.webhooks.sender_file import SenderFileError, load_senders
+from incident_commander.alerts.sources.pagerduty import ROUTING_KEY_CHARACTERS
+from incident_commander.alerts.webhooks.examples import every_example_problem
+from incident_commander.alerts.webhooks.sender_file import SenderFileError, load_senders
+from incident_commander.core.access.open_intake import intake_row
+from incident_commander.core.health import HealthRow
+from incident_commander.core.settings import Settings
+from incident_commander.core.texts.wording import counted
+
 from .machine import running_server
 
 

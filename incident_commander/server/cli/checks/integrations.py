@@ -3,12 +3,12 @@
 import asyncio
 from urllib.parse import urlsplit
 
-from ...connections import slack_of
-from ...domain.health import HealthRow
-from ...domain.settings import BadSettings, Settings
-from ...domain.texts.messages import as_sentence
-from ...paging.channels.slack import BadSlack, SlackRefused
-from ...paging.channels.trackers import TrackerError, tracker_of
+from incident_commander.core.health import HealthRow
+from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.core.texts.messages import as_sentence
+from incident_commander.oncall.channels.slack import BadSlack, SlackRefused
+from incident_commander.oncall.channels.trackers import TrackerError, tracker_of
+from incident_commander.server.connections import slack_of
 
 _TEST_MESSAGE = "This is a test of Incident Commander's connection to Slack. You do not need to do anything."
 
@@ -59,8 +59,8 @@ async def _tracker(settings: Settings) -> HealthRow | None:
 async def _sign_on(settings: Settings) -> HealthRow | None:
     if not settings.oidc_issuer:
         return None
-    from ...access.authenticator import Unauthenticated
-    from ...access.oidc import Provider
+    from incident_commander.core.access.authenticator import Unauthenticated
+    from incident_commander.core.access.oidc import Provider
 
     try:
         await Provider(settings).begin()

@@ -3,12 +3,12 @@
 import asyncio
 from collections.abc import Iterator
 
-from ...domain.health import HealthRow
-from ...domain.settings import BadSettings, Settings
-from ...domain.texts.wording import counted
-from ...reasoning.investigation.mcp_tools.offering import Offer, offered, specification_bytes
-from ...reasoning.investigation.team_knowledge import TeamKnowledge
-from ...reasoning.library import runbooks
+from incident_commander.core.health import HealthRow
+from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.core.texts.wording import counted
+from incident_commander.llm.investigation.mcp_tools.offering import Offer, offered, specification_bytes
+from incident_commander.llm.investigation.team_knowledge import TeamKnowledge
+from incident_commander.llm.retrieval.library import runbooks
 
 _BYTES_PER_TOKEN = 4
 

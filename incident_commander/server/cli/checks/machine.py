@@ -13,15 +13,12 @@ from pathlib import Path
 import httpx
 from sqlalchemy.exc import SQLAlchemyError
 
-from ...access import SetToken, TokenUnusable, WeakToken, token_source
-from ...consensus.keys import FileKeys
-from ...consensus.known_keys import UnusableKey, known_keys
-from ...domain.ballot import VOTERS
-from ...domain.health import HealthRow
-from ...domain.release import RELEASE
-from ...domain.settings import BadSettings, Settings
-from ...operating.preflight import ignored_settings, port_problem
-from ...store import (
+from incident_commander.core.access import SetToken, TokenUnusable, WeakToken, token_source
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.core.health import HealthRow
+from incident_commander.core.release import RELEASE
+from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.core.store import (
     DatabaseUnusable,
     LedgerKeyUnusable,
     UnsupportedDatabase,
@@ -29,10 +26,14 @@ from ...store import (
     check_database,
     shown_url,
 )
-from ...store.database import has_events
-from ...store.upkeep.outage import brief
-from ...store.upkeep.workflow_database import check_workflow_file, workflow_problem
-from ...store.url import sqlite_file
+from incident_commander.core.store.database import has_events
+from incident_commander.core.store.upkeep.outage import brief
+from incident_commander.core.store.upkeep.workflow_database import check_workflow_file, workflow_problem
+from incident_commander.core.store.url import sqlite_file
+from incident_commander.fixes.consensus.keys import FileKeys
+from incident_commander.fixes.consensus.known_keys import UnusableKey, known_keys
+from incident_commander.server.operating.preflight import ignored_settings, port_problem
+
 from ..installed import open_database
 
 NODE_SECONDS = 30.0

@@ -6,37 +6,37 @@ from typing import Literal, NamedTuple
 
 from sqlalchemy.exc import SQLAlchemyError
 
-from ...connections import routing_of
-from ...domain.alert import Alert
-from ...domain.base import utc_now
-from ...domain.health import HealthRow
-from ...domain.manual import Silence
-from ...domain.notification import Notification
-from ...domain.settings import Settings
-from ...domain.texts.messages import some_of
-from ...domain.texts.wording import counted
-from ...domain.trial_mode import TrialMode
-from ...onboarding.saved import NOTHING_SAVED, SavedWithRoutes
-from ...operating.leadership import SILENT, leader_status
-from ...operating.saved_settings import existing_database
-from ...paging.channels import BadChannel
-from ...paging.channels.channel import Channel
-from ...paging.channels.message import Message
-from ...paging.channels.probes import Probed
-from ...paging.confirmed_sending import Tested, send_and_confirm
-from ...paging.health import NAME, notification_rows, trial_mode_rows
-from ...paging.on_call.overrides import load_overrides
-from ...paging.personal.service import PersonalChannels
-from ...paging.phone_health import PhoneFailures, PhoneHealth
-from ...paging.replies.health import replies_row
-from ...paging.replies.sent_pages import SentPages
-from ...paging.routes.reloading import difference_from_leader, returned_routes_warning
-from ...paging.routes.renamed import renamed_services
-from ...paging.routes.routing import Routing
-from ...paging.routes.routing_file import RoutingError
-from ...paging.silences import silences
-from ...store import Database
-from ...store.trial_mode import active_trial_mode
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import utc_now
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.health import HealthRow
+from incident_commander.core.oncall.notification import Notification
+from incident_commander.core.oncall.trial_mode import TrialMode
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.wording import counted
+from incident_commander.oncall.channels import BadChannel
+from incident_commander.oncall.channels.channel import Channel
+from incident_commander.oncall.channels.message import Message
+from incident_commander.oncall.channels.probes import Probed
+from incident_commander.oncall.confirmed_sending import Tested, send_and_confirm
+from incident_commander.oncall.duty.overrides import load_overrides
+from incident_commander.oncall.health import NAME, notification_rows, trial_mode_rows
+from incident_commander.oncall.personal.service import PersonalChannels
+from incident_commander.oncall.phone_health import PhoneFailures, PhoneHealth
+from incident_commander.oncall.replies.health import replies_row
+from incident_commander.oncall.replies.sent_pages import SentPages
+from incident_commander.oncall.routes.reloading import difference_from_leader, returned_routes_warning
+from incident_commander.oncall.routes.renamed import renamed_services
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.routes.routing_file import RoutingError
+from incident_commander.oncall.silences import silences
+from incident_commander.server.connections import routing_of
+from incident_commander.server.operating.leadership import SILENT, leader_status
+from incident_commander.server.operating.saved_settings import existing_database
+from incident_commander.web.setup.saved import NOTHING_SAVED, SavedWithRoutes
 
 _MOST_NAMED = 3
 _RECENT_ALERTS = 2000

@@ -2,23 +2,23 @@
 
 from collections.abc import Sequence, Set
 
-from ..actions.aws import Resources, load_resources, statements_in
-from ..actions.catalogue import load_catalogue
-from ..aws import Account
-from ..domain.permission import Statement, Where, merged
-from ..domain.settings import Settings
-from ..hosts.hosts_file import Ec2Selection, load_hosts_file
-from ..hosts.ssm_documents import statements_to_reach
-from ..ingest.queue_messages import Queue
-from ..kube.clusters_file import Cluster, load_clusters
-from ..operating import mirror
-from ..operating.cloudwatch.definitions import NAMESPACE
-from ..reasoning.models import load_models
-from ..reasoning.permissions import statements_of
-from ..reasoning.services import load_services
-from ..telemetry.aws.lookups.permissions import lookup_statement
-from ..telemetry.aws.permissions import READING, READING_APIS
-from ..telemetry.prometheus.sigv4 import Signing
+from incident_commander.alerts.queue_messages import Queue
+from incident_commander.core.aws.permission import Statement, Where, merged
+from incident_commander.core.aws.sdk import Account
+from incident_commander.core.settings import Settings
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.llm.models import load_models
+from incident_commander.llm.permissions import statements_of
+from incident_commander.llm.services import load_services
+from incident_commander.platforms.aws.actions import Resources, load_resources, statements_in
+from incident_commander.platforms.aws.telemetry.lookups.permissions import lookup_statement
+from incident_commander.platforms.aws.telemetry.permissions import READING, READING_APIS
+from incident_commander.platforms.hosts.client.hosts_file import Ec2Selection, load_hosts_file
+from incident_commander.platforms.hosts.client.ssm_documents import statements_to_reach
+from incident_commander.platforms.kubernetes.client.clusters_file import Cluster, load_clusters
+from incident_commander.server.operating import mirror
+from incident_commander.server.operating.cloudwatch.definitions import NAMESPACE
+from incident_commander.telemetry.prometheus.sigv4 import Signing
 
 
 class NoAccount(ValueError):

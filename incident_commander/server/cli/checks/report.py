@@ -3,14 +3,15 @@
 import asyncio
 from collections.abc import Iterator
 
-from ...access.open_reading import reading_row
-from ...domain.health import HealthRow
-from ...domain.settings import Settings
-from ...extensions.status import plugin_rows
-from ...onboarding.checks import account_rows, cluster_action_rows, policy_row, resources_row
-from ...operating.parts import PARTS
-from ...operating.preflight import CHECKS
-from ...operating.saved_settings import saved_settings
+from incident_commander.core.access.open_reading import reading_row
+from incident_commander.core.extensions.status import plugin_rows
+from incident_commander.core.health import HealthRow
+from incident_commander.core.settings import Settings
+from incident_commander.server.operating.parts import PARTS
+from incident_commander.server.operating.preflight import CHECKS
+from incident_commander.server.operating.saved_settings import saved_settings
+from incident_commander.web.setup.checks import account_rows, cluster_action_rows, policy_row, resources_row
+
 from .ai import ai_rows
 from .costs import cost_row
 from .hosts import host_rows

@@ -2,14 +2,14 @@
 
 import asyncio
 
-from ...connections import queues_of, sources_of
-from ...domain.health import HealthRow
-from ...domain.settings import Settings
-from ...health import queue_rows, telemetry_rows
-from ...onboarding.saved import Saved
-from ...telemetry.log_files.source import LogFilesSource
-from ...telemetry.sources import Sources
-from ...telemetry.unconfigured import NoTelemetry
+from incident_commander.core.health import HealthRow
+from incident_commander.core.settings import Settings
+from incident_commander.server.connections import queues_of, sources_of
+from incident_commander.server.health import queue_rows, telemetry_rows
+from incident_commander.telemetry.log_files.source import LogFilesSource
+from incident_commander.telemetry.sources import Sources
+from incident_commander.telemetry.unconfigured import NoTelemetry
+from incident_commander.web.setup.saved import Saved
 
 
 def source_checks(settings: Settings, saved: Saved) -> tuple[HealthRow, ...]:
@@ -45,8 +45,8 @@ def _queues(settings: Settings) -> tuple[HealthRow, ...]:
     """Query each SQS queue, and return a row for it."""
     if not settings.sqs_queue_urls:
         return ()
-    from ...aws import AwsError
-    from ...ingest.sqs import look_at
+    from incident_commander.alerts.sqs import look_at
+    from incident_commander.core.aws.sdk import AwsError
 
     async def asked() -> tuple[HealthRow, ...]:
         rows: list[HealthRow] = []

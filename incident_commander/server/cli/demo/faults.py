@@ -5,9 +5,9 @@ from typing import Annotated
 
 import typer
 
-from ..consensus.faults import FAULT_KINDS
-from ..domain.ballot import VOTERS, Voter
-from ..domain.fault import VoterFault
+from incident_commander.core.fixes.ballot import VOTERS, Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.fixes.consensus.faults import FAULT_KINDS
 
 Faults = Annotated[
     list[str] | None,

@@ -9,16 +9,17 @@ from typing import Annotated
 import typer
 from pydantic import Field
 
-from ..domain.base import Value
-from ..domain.files.toml import load_toml
-from ..domain.settings import read_settings
-from ..operating.saved_settings import with_saved_model
-from ..replay.differences import differences
-from ..replay.recording import Recording, UnreadableRecording, load_recording, write_recording
-from ..sandbox import load_scenarios
-from ..views.insights import answering
-from ..views.recording.demo_runs import PATIENCE_SECONDS, DemoRuns, RunFailed
-from .exits import fail
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.settings import read_settings
+from incident_commander.demo.replay.differences import differences
+from incident_commander.demo.replay.recording import Recording, UnreadableRecording, load_recording, write_recording
+from incident_commander.demo.simulator import load_scenarios
+from incident_commander.server.operating.saved_settings import with_saved_model
+from incident_commander.web.views.incident.insights import answering
+from incident_commander.web.views.recording.demo_runs import PATIENCE_SECONDS, DemoRuns, RunFailed
+
+from ..exits import fail
 from .with_services import Services, require_model, services_of
 
 CHOICE_FILE = Path(__file__).parent / "recordings.toml"

@@ -6,15 +6,16 @@ from typing import Annotated
 
 import typer
 
-from ..domain.ballot import VOTERS
-from ..replay.rebuilding import Withheld
-from ..replay.recording import UnreadableRecording, load_recording
-from ..replay.vote_again import SIGNALS, NotReplayable, Subject, what_flips
-from ..replay.vote_again import replay as hold_again
-from ..replay.what_if import Replay, Replayed, WhatIf
-from .exits import exit_on
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.demo.replay.rebuilding import Withheld
+from incident_commander.demo.replay.recording import UnreadableRecording, load_recording
+from incident_commander.demo.replay.vote_again import SIGNALS, NotReplayable, Subject, what_flips
+from incident_commander.demo.replay.vote_again import replay as hold_again
+from incident_commander.demo.replay.what_if import Replay, Replayed, WhatIf
+
+from ..exits import exit_on
+from ..options import AsJson
 from .faults import Faults, chosen_faults
-from .options import AsJson
 
 
 def replay(

@@ -11,24 +11,25 @@ import httpx
 import typer
 from pydantic import ValidationError
 
-from ..access.identity import NAME_HEADER
-from ..api.guards.gate import in_process
-from ..composition import Commander, build, log_to_stderr, running
-from ..composition.recorded_model import RecordedModel
-from ..domain.ballot import Voter
-from ..domain.fault import VoterFault
-from ..domain.settings import Settings, read_settings
-from ..operating.saved_settings import with_saved_model
-from ..replay.case_export import practice_case
-from ..replay.recording import Recording, write_recording
-from ..replay.run_report import RunReport
-from ..sandbox import Assumptions, assume, load_assumptions, load_scenarios
-from ..telemetry.case_folder import write_case
-from ..views.progress import Progress, begun
-from ..views.recording.recorder import Tell
-from .exits import exit_on, fail
+from incident_commander.core.access.identity import NAME_HEADER
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.settings import Settings, read_settings
+from incident_commander.demo.replay.case_export import practice_case
+from incident_commander.demo.replay.recording import Recording, write_recording
+from incident_commander.demo.replay.run_report import RunReport
+from incident_commander.demo.simulator import Assumptions, assume, load_assumptions, load_scenarios
+from incident_commander.server.composition import Commander, build, log_to_stderr, running
+from incident_commander.server.composition.recorded_model import RecordedModel
+from incident_commander.server.operating.saved_settings import with_saved_model
+from incident_commander.telemetry.case_folder import write_case
+from incident_commander.web.api.guards.gate import in_process
+from incident_commander.web.views.progress import Progress, begun
+from incident_commander.web.views.recording.recorder import Tell
+
+from ..exits import exit_on, fail
+from ..options import AsJson
 from .faults import Faults, chosen_faults
-from .options import AsJson
 from .replay import replay
 from .with_services import Services, recorded_model
 

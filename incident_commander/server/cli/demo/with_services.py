@@ -6,9 +6,10 @@ from typing import Annotated, Literal
 
 import typer
 
-from ..composition.recorded_model import RecordedModel
-from ..domain.settings import Settings
-from .exits import exit_on
+from incident_commander.core.settings import Settings
+from incident_commander.server.composition.recorded_model import RecordedModel
+
+from ..exits import exit_on
 
 Services = Annotated[
     Literal["local", "aws", "model", "aws+model"],
@@ -76,7 +77,7 @@ def recorded_model(
     require_model(settings, services, record, replay)
     if "model" not in services:
         return None
-    from ..reasoning.answers_file import Answers, AnswersFileError
+    from incident_commander.llm.answers_file import Answers, AnswersFileError
 
     with exit_on(AnswersFileError):
         answers = Answers(replay, record)

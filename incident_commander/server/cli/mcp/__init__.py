@@ -5,8 +5,8 @@ from typing import Annotated
 
 import typer
 
-from ...domain.settings import read_settings
-from ...telemetry.json_api import checked_secret, checked_url
+from incident_commander.core.settings import read_settings
+from incident_commander.telemetry.json_api import checked_secret, checked_url
 
 
 def mcp(

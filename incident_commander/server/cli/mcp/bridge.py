@@ -8,8 +8,8 @@ from mcp.server import Server
 from mcp.server.stdio import stdio_server
 from pydantic import BaseModel
 
-from ...access.identity import NAME_HEADER
-from ...domain.release import RELEASE
+from incident_commander.core.access.identity import NAME_HEADER
+from incident_commander.core.release import RELEASE
 
 R = TypeVar("R", bound=BaseModel)
 

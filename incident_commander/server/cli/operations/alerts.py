@@ -11,13 +11,14 @@ from typing import Annotated, Any
 
 import typer
 
-from ..api.preview import READERS, Preview, preview
-from ..domain.settings import read_settings
-from ..domain.texts.wording import counted, duration
-from ..ingest import MAX_BODY_BYTES
-from ..ingest.webhooks.examples import example_problems
-from ..ingest.webhooks.sender_file import Sender, load_senders
-from .options import AsJson
+from incident_commander.alerts import MAX_BODY_BYTES
+from incident_commander.alerts.webhooks.examples import example_problems
+from incident_commander.alerts.webhooks.sender_file import Sender, load_senders
+from incident_commander.core.settings import read_settings
+from incident_commander.core.texts.wording import counted, duration
+from incident_commander.web.api.alerts.preview import READERS, Preview, preview
+
+from ..options import AsJson
 
 app = typer.Typer(no_args_is_help=True)
 

@@ -7,16 +7,17 @@ from typing import Annotated
 
 import typer
 
-from ..consensus.certificate_file import CertificateFile, UnreadableCertificate, read_certificate
-from ..consensus.examination import examine
-from ..consensus.known_keys import UnusableKey, as_json, known_keys
-from ..domain.base import IncidentId
-from ..domain.settings import Settings, read_settings
-from ..operating.keys import public_keys
-from ..store import SchemaMissing
-from .exits import exit_on, fail
-from .installed import open_database
-from .options import AsJson
+from incident_commander.core.base import IncidentId
+from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.store import SchemaMissing
+from incident_commander.fixes.consensus.certificate_file import CertificateFile, UnreadableCertificate, read_certificate
+from incident_commander.fixes.consensus.examination import examine
+from incident_commander.fixes.consensus.known_keys import UnusableKey, as_json, known_keys
+from incident_commander.server.operating.keys import public_keys
+
+from ..exits import exit_on, fail
+from ..installed import open_database
+from ..options import AsJson
 
 app = typer.Typer(no_args_is_help=True)
 _KEYS_HELP = "The voters' public keys: a folder of VOTER.pub files, or a JSON file. [default: this installation's]"

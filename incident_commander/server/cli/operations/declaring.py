@@ -8,30 +8,31 @@ from typing import Annotated, TypeVar
 import typer
 from pydantic import BaseModel, ValidationError
 
-from ..actions.policy import DenyAll
-from ..connections import routing_of, service_names, sources_of
-from ..domain.alert import Severity
-from ..domain.base import IncidentId, RunId
-from ..domain.ports import Environment
-from ..domain.settings import Settings, read_settings
-from ..ingest import Intake
-from ..onboarding.saved import load_saved, load_saved_with_routes
-from ..operating.logs import log_to_stderr
-from ..paging.incident_text import page_of
-from ..paging.routes.routing import Routing
-from ..response.declaring import Declaration, Declared, declare
-from ..response.people.assignees import UnknownPerson
-from ..response.people.permission import incident_named
-from ..response.responders import ResponderAdded, ResponderAsked, add_responder
-from ..store import Database, UnknownIncident
-from ..store.manual_changes import NotPossible
-from ..telemetry.recorded_changes import RecordedChanges
-from ..telemetry.sources import connected
-from ..views.case_text import printable
-from .checks.notifications import has_leader, stored_state
-from .exits import exit_on, fail
-from .installed import on_database, person
-from .options import AsJson, By
+from incident_commander.alerts import Intake
+from incident_commander.core.alert import Severity
+from incident_commander.core.base import IncidentId, RunId
+from incident_commander.core.ports import Environment
+from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.store import Database, UnknownIncident
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.people.assignees import UnknownPerson
+from incident_commander.incidents.people.declaring import Declaration, Declared, declare
+from incident_commander.incidents.people.permission import incident_named
+from incident_commander.incidents.people.responders import ResponderAdded, ResponderAsked, add_responder
+from incident_commander.oncall.incident_text import page_of
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.server.connections import routing_of, service_names, sources_of
+from incident_commander.server.operating.logs import log_to_stderr
+from incident_commander.telemetry.recorded_changes import RecordedChanges
+from incident_commander.telemetry.sources import connected
+from incident_commander.web.setup.saved import load_saved, load_saved_with_routes
+from incident_commander.web.views.terminal.case_text import printable
+
+from ..checks.notifications import has_leader, stored_state
+from ..exits import exit_on, fail
+from ..installed import on_database, person
+from ..options import AsJson, By
 
 M = TypeVar("M", bound=BaseModel)
 

@@ -10,14 +10,15 @@ from typing import TYPE_CHECKING, Annotated, NoReturn
 
 import typer
 
-from ..model_trial.options import EvenIfConfirmed, Record, Replay, WithModel, trial_of
-from .options import AsJson
+from incident_commander.bench.model_trial.options import EvenIfConfirmed, Record, Replay, WithModel, trial_of
+
+from ..options import AsJson
 
 if TYPE_CHECKING:
-    from ..kube.clusters_file import Cluster
-    from ..model_trial.trial import Trial
-    from ..views.account_report import AccountReport
-    from ..views.cluster_report import ClusterReport
+    from incident_commander.bench.model_trial.trial import Trial
+    from incident_commander.platforms.kubernetes.client.clusters_file import Cluster
+    from incident_commander.web.views.terminal.account_report import AccountReport
+    from incident_commander.web.views.terminal.cluster_report import ClusterReport
 
 
 def diagnose(
@@ -51,7 +52,7 @@ def diagnose(
 
     Exits with 2 if the input cannot be read.
     """
-    from ..telemetry.case_folder import dump_alone
+    from incident_commander.telemetry.case_folder import dump_alone
 
     _require_one_input(folder, cluster, kubeconfig, context, aws=aws)
     namespaces = _namespaces(namespace or [])
@@ -94,9 +95,9 @@ def _namespaces(options: list[str]) -> tuple[str, ...]:
 @contextmanager
 def _refusing_unreadable_input(folder: Path | None) -> Iterator[None]:
     """Exit with an explanation if the block cannot read the folder or, without a folder, the live cluster."""
-    from ..domain.ports import SourceUnavailable
-    from ..telemetry.case_folder import CaseFolderError
-    from ..views.terminal import gap_lines
+    from incident_commander.core.ports import SourceUnavailable
+    from incident_commander.telemetry.case_folder import CaseFolderError
+    from incident_commander.web.views.terminal.layout import gap_lines
 
     try:
         yield
@@ -107,7 +108,7 @@ def _refusing_unreadable_input(folder: Path | None) -> Iterator[None]:
 
 
 def _check_dump(path: Path, files: list[Path], namespaces: tuple[str, ...]) -> "ClusterReport":
-    from ..views.cluster_report import check_dump
+    from incident_commander.web.views.terminal.cluster_report import check_dump
 
     folder = path.parent if files == [path] else path
     return check_dump(files, folder, namespaces)
@@ -116,13 +117,13 @@ def _check_dump(path: Path, files: list[Path], namespaces: tuple[str, ...]) -> "
 def _check_live_cluster(
     name: str, kubeconfig: Path | None, context: str, namespaces: tuple[str, ...]
 ) -> "ClusterReport":
-    from ..views.cluster_report import check_cluster
+    from incident_commander.web.views.terminal.cluster_report import check_cluster
 
     return check_cluster(*_live(name, kubeconfig, context, namespaces))
 
 
 def _print_cluster_report(report: "ClusterReport", *, as_json: bool, exit_code: bool) -> None:
-    from ..views.cluster_text import cluster_text
+    from incident_commander.web.views.terminal.cluster_text import cluster_text
 
     _print(json.dumps(report.model_dump(mode="json"), indent=2) if as_json else cluster_text(report))
     if exit_code:
@@ -136,15 +137,15 @@ def _exit_code(*, has_defects: bool, is_inconclusive: bool) -> int:
 
 
 def _diagnose_case(folder: Path, as_json: bool, trial: "Trial | None") -> None:
-    from ..views.case_report import diagnose_folder, diagnosis_input
-    from ..views.case_text import case_text
+    from incident_commander.web.views.terminal.case_report import diagnose_folder, diagnosis_input
+    from incident_commander.web.views.terminal.case_text import case_text
 
     diagnosed = diagnose_folder(folder)
     report = diagnosed.report().model_dump(mode="json")
     if not as_json:
         _print(case_text(diagnosed))
     if trial is not None:
-        from ..views.model_report import model_report, model_text
+        from incident_commander.web.views.terminal.model_report import model_report, model_text
 
         found, done = diagnosed.findings.diagnosis, None
         if trial.asks_about(found.verdict):
@@ -160,13 +161,14 @@ def _diagnose_case(folder: Path, as_json: bool, trial: "Trial | None") -> None:
 def _check_accounts(as_json: bool, exit_code: bool) -> None:
     import asyncio
 
-    from ..aws import AwsError
-    from ..domain.ports import SourceUnavailable
-    from ..domain.settings import read_settings
-    from ..views.account_report import check_accounts
-    from ..views.account_text import account_text
-    from ..views.terminal import gap_lines, section
-    from .aws_services import aws_sources_or_default
+    from incident_commander.core.aws.sdk import AwsError
+    from incident_commander.core.ports import SourceUnavailable
+    from incident_commander.core.settings import read_settings
+    from incident_commander.web.views.terminal.account_report import check_accounts
+    from incident_commander.web.views.terminal.account_text import account_text
+    from incident_commander.web.views.terminal.layout import gap_lines, section
+
+    from ..checks.aws_services import aws_sources_or_default
 
     async def check() -> "AccountReport":
         return await check_accounts(await aws_sources_or_default(read_settings()))
@@ -188,8 +190,8 @@ def _live(name: str, kubeconfig: Path | None, context: str, namespaces: tuple[st
     """Return the name and the connection settings of the cluster to check."""
     from pydantic import ValidationError
 
-    from ..domain.settings import read_settings
-    from ..kube.clusters_file import Cluster, load_clusters
+    from incident_commander.core.settings import read_settings
+    from incident_commander.platforms.kubernetes.client.clusters_file import Cluster, load_clusters
 
     if kubeconfig is not None:
         if find_spec("kubernetes") is None:
@@ -211,7 +213,7 @@ def _live(name: str, kubeconfig: Path | None, context: str, namespaces: tuple[st
 
 
 def _refuse(message: str) -> NoReturn:
-    from ..views.terminal import printable
+    from incident_commander.web.views.terminal.layout import printable
 
     _print(printable(message), err=True)
     raise typer.Exit(2)

@@ -7,25 +7,26 @@ from typing import Annotated, Literal, TypeVar
 
 import typer
 
-from ..connections import routing_of
-from ..domain.base import utc_now
-from ..domain.settings import read_settings
-from ..onboarding.importing.client import ImportFailed
-from ..onboarding.importing.model import Organisation
-from ..onboarding.importing.service import Importer, Proposal, api_address, read_organisation
-from ..onboarding.importing.sources.catalogue import SOURCES
-from ..onboarding.importing.sources.source import Progress, Source
-from ..onboarding.routes_editor import Outdated, ReadOnly, RoutesEditor, Unconfirmed
-from ..onboarding.routes_review import Review
-from ..operating.saved_settings import saved_settings
-from ..paging.on_call.overrides import load_overrides
-from ..paging.personal.service import PersonalChannels
-from ..paging.routes.routing_file import RoutingError
-from ..paging.service import Notifications
-from ..store import Database
-from .exits import exit_on, fail
-from .installed import is_interactive, on_database, person
-from .options import By
+from incident_commander.core.base import utc_now
+from incident_commander.core.settings import read_settings
+from incident_commander.core.store import Database
+from incident_commander.oncall.duty.overrides import load_overrides
+from incident_commander.oncall.importing.client import ImportFailed
+from incident_commander.oncall.importing.model import Organisation
+from incident_commander.oncall.importing.service import Importer, Proposal, api_address, read_organisation
+from incident_commander.oncall.importing.sources.catalogue import SOURCES
+from incident_commander.oncall.importing.sources.source import Progress, Source
+from incident_commander.oncall.personal.service import PersonalChannels
+from incident_commander.oncall.routes.editor import Outdated, ReadOnly, RoutesEditor, Unconfirmed
+from incident_commander.oncall.routes.review import Review
+from incident_commander.oncall.routes.routing_file import RoutingError
+from incident_commander.oncall.service import Notifications
+from incident_commander.server.connections import routing_of
+from incident_commander.server.operating.saved_settings import saved_settings
+
+from ..exits import exit_on, fail
+from ..installed import is_interactive, on_database, person
+from ..options import By
 
 KEY_VARIABLE = "IMPORT_API_KEY"
 

@@ -6,27 +6,34 @@ from typing import Annotated, NoReturn, get_args
 
 import typer
 
-from ..actions.policy import DenyAll
-from ..connections import sources_of
-from ..domain.base import IncidentId, ServiceName
-from ..domain.findings import FaultKind
-from ..domain.settings import read_settings
-from ..domain.texts.wording import counted
-from ..onboarding.saved import load_saved
-from ..operating.logs import log_to_stderr
-from ..replay.incident_case import Moment, NotExportable, incident_case, shortcomings, stated_cause
-from ..response.aws_lookups import load_lookups
-from ..response.stage_context import load_record
-from ..store import Database, UnknownIncident
-from ..telemetry.case_folder import CaseFolder, CaseFolderError
-from ..telemetry.case_folder.labelled import DATA, TRUTH, GroundTruth, require_empty, write_labelled
-from ..telemetry.fields import moment
-from ..telemetry.recorded_changes import RecordedChanges
-from ..telemetry.sources import connected
-from ..views.case_text import printable
+from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.settings import read_settings
+from incident_commander.core.store import Database, UnknownIncident
+from incident_commander.core.texts.wording import counted
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.export.incident_case import (
+    Moment,
+    NotExportable,
+    incident_case,
+    shortcomings,
+    stated_cause,
+)
+from incident_commander.incidents.model.aws_lookups import load_lookups
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.server.connections import sources_of
+from incident_commander.server.operating.logs import log_to_stderr
+from incident_commander.telemetry.case_folder import CaseFolder, CaseFolderError
+from incident_commander.telemetry.case_folder.labelled import DATA, TRUTH, GroundTruth, require_empty, write_labelled
+from incident_commander.telemetry.fields import moment
+from incident_commander.telemetry.recorded_changes import RecordedChanges
+from incident_commander.telemetry.sources import connected
+from incident_commander.web.setup.saved import load_saved
+from incident_commander.web.views.terminal.case_text import printable
+
+from ..exits import fail
+from ..installed import on_database
 from .declaring import add_responder_command, declare_command
-from .exits import fail
-from .installed import on_database
 
 app = typer.Typer(no_args_is_help=True)
 app.command("declare")(declare_command)

@@ -8,12 +8,13 @@ from typing import Literal
 
 import typer
 
-from ..actions.kill_switch import kill_switch as standing
-from ..actions.kill_switch import throw_kill_switch
-from ..domain.operator import KillSwitch
-from ..store import Database
-from .installed import on_database, person, why
-from .options import By, Reason
+from incident_commander.core.fixes.operator import KillSwitch
+from incident_commander.core.store import Database
+from incident_commander.fixes.policy.kill_switch import kill_switch as standing
+from incident_commander.fixes.policy.kill_switch import throw_kill_switch
+
+from ..installed import on_database, person, why
+from ..options import By, Reason
 
 
 def kill_switch(

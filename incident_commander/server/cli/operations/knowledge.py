@@ -5,11 +5,12 @@ from typing import Annotated
 
 import typer
 
-from ..domain.traits import World
-from ..response.knowledge import Written, articles, write
-from ..store import Database
-from .exits import fail
-from .installed import on_database
+from incident_commander.core.store import Database
+from incident_commander.core.traits import World
+from incident_commander.incidents.learning.knowledge import Written, articles, write
+
+from ..exits import fail
+from ..installed import on_database
 
 app = typer.Typer(no_args_is_help=True)
 FOLDER = Path("knowledge")

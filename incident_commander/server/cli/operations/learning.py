@@ -8,16 +8,17 @@ from typing import Annotated, TypeVar
 
 import typer
 
-from ..domain.base import IncidentId
-from ..response.learning.service import Learning
-from ..store import UnknownIncident
-from ..store.manual_changes import NotPossible
-from ..views.case_text import printable
-from ..views.learning import label_notice, learning_view
-from .exits import fail
-from .installed import on_database, person, why
+from incident_commander.core.base import IncidentId
+from incident_commander.core.store import UnknownIncident
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.incidents.learning.service import Learning
+from incident_commander.web.views.incident.learning import label_notice, learning_view
+from incident_commander.web.views.terminal.case_text import printable
+
+from ..exits import fail
+from ..installed import on_database, person, why
+from ..options import AsJson, By, Reason
 from .memory import Fault, Nothing, Service, service_name, stated_cause
-from .options import AsJson, By, Reason
 
 app = typer.Typer(no_args_is_help=True)
 

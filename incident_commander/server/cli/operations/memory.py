@@ -8,15 +8,16 @@ from typing import Annotated, TypeVar, get_args
 
 import typer
 
-from ..domain.base import IncidentId, ServiceName
-from ..domain.findings import FaultKind
-from ..domain.memory import Cause
-from ..domain.settings import read_settings
-from ..response.memory import Learned, LocalMemory, NotRemembered
-from ..views.memory import memory_views
-from .exits import exit_on, fail
-from .installed import has_database, on_database, person, why
-from .options import AsJson, By, Reason
+from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.diagnosis.memory import Cause
+from incident_commander.core.settings import read_settings
+from incident_commander.incidents.learning.memory import Learned, LocalMemory, NotRemembered
+from incident_commander.web.views.memory import memory_views
+
+from ..exits import exit_on, fail
+from ..installed import has_database, on_database, person, why
+from ..options import AsJson, By, Reason
 
 app = typer.Typer(no_args_is_help=True)
 

@@ -9,25 +9,26 @@ from typing import Annotated
 
 import typer
 
-from ..connections import routing_of, service_names
-from ..domain.alert import Alert
-from ..domain.settings import Settings, read_settings
-from ..domain.texts import wording as text
-from ..ingest import parse_alertmanager
-from ..operating.saved_settings import existing_database, saved_settings
-from ..paging.decisions.explaining import Period, explain
-from ..paging.decisions.history import Condition
-from ..paging.decisions.paging_plan import DuePage
-from ..paging.pager_testing import Tested, UnknownRecipient, send_test
-from ..paging.phone_health import PhoneHealth
-from ..paging.replies.sent_pages import SentPages
-from ..paging.routes.doubtful_numbers import describe_doubtful_numbers
-from ..paging.routes.routing import Routing
-from ..paging.routes.unconnected import unconnected_warning
-from ..paging.tested_addresses import record_tests
-from .checks.notifications import stored_state
+from incident_commander.alerts import parse_alertmanager
+from incident_commander.core.alert import Alert
+from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.texts import wording as text
+from incident_commander.oncall.decisions.explaining import Period, explain
+from incident_commander.oncall.decisions.history import Condition
+from incident_commander.oncall.decisions.paging_plan import DuePage
+from incident_commander.oncall.pager_testing import Tested, UnknownRecipient, send_test
+from incident_commander.oncall.phone_health import PhoneHealth
+from incident_commander.oncall.replies.sent_pages import SentPages
+from incident_commander.oncall.routes.doubtful_numbers import describe_doubtful_numbers
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.routes.unconnected import unconnected_warning
+from incident_commander.oncall.tested_addresses import record_tests
+from incident_commander.server.connections import routing_of, service_names
+from incident_commander.server.operating.saved_settings import existing_database, saved_settings
+
+from ..checks.notifications import stored_state
+from ..installed import person
 from .importing import import_organisation, undo
-from .installed import person
 
 app = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
 app.command("import")(import_organisation)

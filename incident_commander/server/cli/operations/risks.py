@@ -6,20 +6,21 @@ from datetime import UTC, datetime
 
 import typer
 
-from ..analysis.risks import risk_of_defect
-from ..connections import sources_of
-from ..domain.ports import SourceUnavailable
-from ..domain.risk import HISTORY, Capacity, CapacityPort, Risk
-from ..domain.settings import Settings, read_settings
-from ..domain.telemetry import Window
-from ..onboarding.saved import Saved
-from ..operating.saved_settings import existing_database, saved_settings
-from ..risks.assessing import ScanResult, duplicates_among, readings_of
-from ..risks.coverage import covered
-from ..risks.reading import MOST_QUERIES, SWITCHES, is_scanned
-from ..telemetry.unconfigured import NoTelemetry
-from ..views.terminal import gap_lines, printable, wrapped
-from .options import AsJson
+from incident_commander.core.diagnosis.risk import HISTORY, Capacity, CapacityPort, Risk
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.telemetry import Window
+from incident_commander.diagnosis.risks import risk_of_defect
+from incident_commander.incidents.risks.assessing import ScanResult, duplicates_among, readings_of
+from incident_commander.incidents.risks.coverage import covered
+from incident_commander.incidents.risks.scan_progress import MOST_QUERIES, SWITCHES, is_scanned
+from incident_commander.server.connections import sources_of
+from incident_commander.server.operating.saved_settings import existing_database, saved_settings
+from incident_commander.telemetry.unconfigured import NoTelemetry
+from incident_commander.web.setup.saved import Saved
+from incident_commander.web.views.terminal.layout import gap_lines, printable, wrapped
+
+from ..options import AsJson
 
 
 def risks(as_json: AsJson = False) -> None:

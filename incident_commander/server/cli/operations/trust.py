@@ -3,18 +3,19 @@
 import typer
 from pydantic import TypeAdapter
 
-from ..actions.catalogue import load_catalogue
-from ..actions.trust import BeyondTrust
-from ..domain.base import IncidentId
-from ..domain.operator import TrustChange, TrustRow
-from ..domain.plan import ActionName, TrustLevel
-from ..domain.traits import World
-from ..practice.trust import installed_ladder
-from ..response.trust import NotAdvised, Trust
-from ..store import Database, UnknownIncident
-from .exits import exit_on
-from .installed import on_database, person, why
-from .options import AsJson, By
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.operator import TrustChange, TrustRow
+from incident_commander.core.fixes.plan import ActionName, TrustLevel
+from incident_commander.core.store import Database, UnknownIncident
+from incident_commander.core.traits import World
+from incident_commander.demo.runs.trust import installed_ladder
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.policy.trust import BeyondTrust
+from incident_commander.incidents.fixing.trust import NotAdvised, Trust
+
+from ..exits import exit_on
+from ..installed import on_database, person, why
+from ..options import AsJson, By
 
 app = typer.Typer(invoke_without_command=True)
 

@@ -6,15 +6,16 @@ from typing import Annotated
 
 import typer
 
-from ...domain.settings import read_settings
-from ...replay.recording import Recording, UnreadableRecording
-from ...sandbox import load_scenarios
-from ...ui.demo.address import Address, default_scenario, read_address
-from ...ui.demo.slides import FRAMES_A_SECOND, Deck
-from ...views.recording.demo_runs import DemoRuns, RunFailed
-from ...views.recording.folder import RecordingsFolder
-from ...views.reports.typesetting import as_pdf, as_pictures
-from ...views.reports.video import NoVideo, as_video, require_ffmpeg
+from incident_commander.core.settings import read_settings
+from incident_commander.demo.replay.recording import Recording, UnreadableRecording
+from incident_commander.demo.simulator import load_scenarios
+from incident_commander.web.ui.demo.address import Address, default_scenario, read_address
+from incident_commander.web.ui.demo.slides import FRAMES_A_SECOND, Deck
+from incident_commander.web.views.recording.demo_runs import DemoRuns, RunFailed
+from incident_commander.web.views.recording.folder import RecordingsFolder
+from incident_commander.web.views.reports.typesetting import as_pdf, as_pictures
+from incident_commander.web.views.reports.video import NoVideo, as_video, require_ffmpeg
+
 from ..exits import fail
 from .output import write_file
 

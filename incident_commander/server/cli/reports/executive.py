@@ -5,10 +5,11 @@ from typing import Annotated
 
 import typer
 
-from ...business.periods import BadPeriod, period_of
-from ...business.results import LedgerResults
-from ...store.manual_changes import NotPossible
-from ...views.reports.executive import executive_report
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.incidents.impact.periods import BadPeriod, period_of
+from incident_commander.incidents.impact.results import LedgerResults
+from incident_commander.web.views.reports.executive import executive_report
+
 from ..exits import exit_on
 from ..installed import on_database
 from .output import Out, VersionNumber, write_report

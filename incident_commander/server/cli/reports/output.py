@@ -6,8 +6,9 @@ from typing import Annotated
 
 import typer
 
-from ...views.reports.figure import Figure
-from ...views.reports.pdf import TooLong, markdown_as_pdf
+from incident_commander.web.views.reports.figure import Figure
+from incident_commander.web.views.reports.pdf import TooLong, markdown_as_pdf
+
 from ..exits import fail
 
 Out = Annotated[

@@ -4,13 +4,14 @@ from typing import Annotated
 
 import typer
 
-from ...domain.base import IncidentId
-from ...domain.settings import read_settings
-from ...domain.texts import wording as text
-from ...store import UnknownIncident
-from ...store.manual_changes import NotPossible
-from ...views.reports.postmortems import load_with_figure, pins_of, postmortem_of
-from ...views.reports.status.file import load_status_file
+from incident_commander.core.base import IncidentId
+from incident_commander.core.settings import read_settings
+from incident_commander.core.store import UnknownIncident
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.texts import wording as text
+from incident_commander.web.views.reports.postmortems import load_with_figure, pins_of, postmortem_of
+from incident_commander.web.views.reports.status.file import load_status_file
+
 from ..exits import exit_on
 from ..installed import on_database
 from .output import Out, VersionNumber, write_report

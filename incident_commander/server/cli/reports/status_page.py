@@ -6,11 +6,12 @@ from typing import Annotated
 
 import typer
 
-from ...domain.settings import BadSettings, read_settings
-from ...store import Database
-from ...views.reports.status.file import load_status_file
-from ...views.reports.status.history import Status, read_status
-from ...views.reports.status.site import INDEX, POSTMORTEM_FILE, SUMMARY, site
+from incident_commander.core.settings import BadSettings, read_settings
+from incident_commander.core.store import Database
+from incident_commander.web.views.reports.status.file import load_status_file
+from incident_commander.web.views.reports.status.history import Status, read_status
+from incident_commander.web.views.reports.status.site import INDEX, POSTMORTEM_FILE, SUMMARY, site
+
 from ..installed import on_database
 from .output import write_file
 

@@ -13,9 +13,10 @@ from aws_cdk import aws_route53_targets as aliases
 from aws_cdk import aws_s3 as s3
 from aws_cdk import aws_secretsmanager as secretsmanager
 
-from ...domain.permission import Statement
-from ...operating import mirror
-from ...operating.cloudwatch.definitions import Source
+from incident_commander.core.aws.permission import Statement
+from incident_commander.server.operating import mirror
+from incident_commander.server.operating.cloudwatch.definitions import Source
+
 from ..stages import Stage
 from ..synthesis import Blueprint
 from .common import accept, publish

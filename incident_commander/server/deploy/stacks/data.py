@@ -11,7 +11,8 @@ from aws_cdk import aws_logs as logs
 from aws_cdk import aws_rds as rds
 from aws_cdk import aws_secretsmanager as secretsmanager
 
-from ...operating.cloudwatch.definitions import Source
+from incident_commander.server.operating.cloudwatch.definitions import Source
+
 from ..stages import Stage
 from .common import accept
 from .network import Network

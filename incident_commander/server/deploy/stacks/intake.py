@@ -6,9 +6,10 @@ from aws_cdk import aws_iam as iam
 from aws_cdk import aws_sns_subscriptions as subscriptions
 from aws_cdk import aws_sqs as sqs
 
-from ...ingest.sources.aws_changes import WITHOUT_DATA_EVENTS, change_kinds
-from ...ingest.sources.eventbridge import ALARMS
-from ...operating.cloudwatch.definitions import Source
+from incident_commander.alerts.sources.aws_changes import WITHOUT_DATA_EVENTS, change_kinds
+from incident_commander.alerts.sources.eventbridge import ALARMS
+from incident_commander.server.operating.cloudwatch.definitions import Source
+
 from ..stages import Stage
 from .common import alarm_topic
 

@@ -7,7 +7,8 @@ from aws_cdk import aws_budgets as budgets
 from aws_cdk import aws_cloudwatch as cloudwatch
 from aws_cdk import aws_sns_subscriptions as subscriptions
 
-from ...operating.cloudwatch.definitions import Source, alarms, dashboard, own_sources
+from incident_commander.server.operating.cloudwatch.definitions import Source, alarms, dashboard, own_sources
+
 from ..stages import COST_TAG, Stage
 from .common import alarm_topic
 

@@ -8,8 +8,8 @@ from typing import Annotated, NamedTuple
 
 from pydantic import BeforeValidator
 
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
 
 NAMESPACE = "IncidentCommander"
 PERIOD_SECONDS = 300

@@ -4,10 +4,11 @@ from datetime import UTC, datetime, timedelta
 from statistics import fmean
 from typing import NamedTuple
 
-from ...aws import Aws
-from ...business.periods import ALL, period_of
-from ...domain.event import AgentRun
-from ...views.operations import Operations
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.event import AgentRun
+from incident_commander.incidents.impact.periods import ALL, period_of
+from incident_commander.web.views.operations import Operations
+
 from .definitions import NAMESPACE, PERIOD_SECONDS, own_sources
 
 MIRROR_ROW = "ledger mirror"

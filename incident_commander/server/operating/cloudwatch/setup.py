@@ -6,8 +6,9 @@ from typing import Any
 
 from pydantic import Json
 
-from ...aws import Aws, NotFound, Pascal
-from ...reasoning.setup.parts import Step, step_of
+from incident_commander.core.aws.sdk import Aws, NotFound, Pascal
+from incident_commander.llm.setup.parts import Step, step_of
+
 from .definitions import NAMESPACE, alarms, dashboard, own_sources
 
 

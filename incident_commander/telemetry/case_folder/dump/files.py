@@ -5,10 +5,21 @@ import json
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from ....domain.cluster import KINDS, Claim, ClusterState, Deployment, Event, Node, Pod, Service, Workload
-from ....domain.files.text import decoded
-from ....domain.telemetry import Gap
-from ....domain.texts.wording import listed
+from incident_commander.core.files.text import decoded
+from incident_commander.core.kubernetes import (
+    KINDS,
+    Claim,
+    ClusterState,
+    Deployment,
+    Event,
+    Node,
+    Pod,
+    Service,
+    Workload,
+)
+from incident_commander.core.telemetry import Gap
+from incident_commander.core.texts.wording import listed
+
 from ..documents import COMPRESSED, MOST_UNPACKED_BYTES, Skipped, Unusable, read_blocks
 from .fields import Field
 from .objects import EXPORT, Dump, Exported, collect

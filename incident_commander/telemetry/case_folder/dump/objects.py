@@ -10,10 +10,22 @@ from datetime import UTC, datetime
 
 from pydantic import JsonValue, ValidationError
 
-from ....domain.base import JsonObject, UtcDatetime
-from ....domain.cluster import KINDS, ClusterState, Custom, Event, Node, Object, Part, Pod, StoredRevision, Workload
-from ....domain.cluster.workloads import RevisionData
-from ...fields import shown
+from incident_commander.core.base import JsonObject, UtcDatetime
+from incident_commander.core.kubernetes import (
+    KINDS,
+    ClusterState,
+    Custom,
+    Event,
+    Node,
+    Object,
+    Part,
+    Pod,
+    StoredRevision,
+    Workload,
+)
+from incident_commander.core.kubernetes.workloads import RevisionData
+from incident_commander.telemetry.fields import shown
+
 from ..documents import Skipped, Unusable
 from .fields import END, ITEM, Field
 from .syntax import ContainerLog

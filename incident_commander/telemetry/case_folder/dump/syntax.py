@@ -7,7 +7,8 @@ from dataclasses import dataclass
 
 from pydantic import JsonValue
 
-from ....domain.texts.redaction import redact_secrets
+from incident_commander.core.privacy.redaction import redact_secrets
+
 from ..documents import Skipped, Unusable
 from .fields import END, ITEM, Field
 

@@ -6,8 +6,9 @@ from typing import Literal
 
 import numpy as np
 
-from ...domain.telemetry import FloatArray
-from .client import RangeSeries
+from incident_commander.core.telemetry import FloatArray
+
+from ..client import RangeSeries
 
 Direction = Literal["above", "below"]
 

@@ -11,8 +11,8 @@ from dataclasses import dataclass, replace
 
 import promql_parser as promql
 
-from .expressions import name_of, parts_of
-from .families import RATE_UNITS, UNITS
+from ..expressions import name_of, parts_of
+from ..families import RATE_UNITS, UNITS
 
 _MIRRORED = {">": "<", ">=": "<=", "<": ">", "<=": ">=", "==": "==", "!=": "!="}
 _ARITHMETIC: dict[str, Callable[[float, float], float]] = {

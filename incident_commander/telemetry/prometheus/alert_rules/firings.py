@@ -6,10 +6,11 @@ from datetime import timedelta
 
 import numpy as np
 
-from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Firing, Gap, Window, from_epoch
-from ..json_api import ApiError, ResponseTooLarge
-from .client import PrometheusClient, RangeSeries, partial_gaps
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Firing, Gap, Window, from_epoch
+from incident_commander.telemetry.json_api import ApiError, ResponseTooLarge
+
+from ..client import PrometheusClient, RangeSeries, partial_gaps
 
 STEP_SECONDS = 15
 """The resolution of start and end times. A day has 5,760 steps, within Prometheus's limit of 11,000 points."""

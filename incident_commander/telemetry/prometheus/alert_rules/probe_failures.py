@@ -4,14 +4,15 @@ import json
 from collections.abc import Mapping, Sequence, Set
 from dataclasses import replace
 
-from ...domain.alert import Alert
-from ...domain.discovery.hosts import Address
-from ...domain.telemetry import AlertSignal, Gap, Incomplete, from_epoch, gaps_of
-from ...domain.texts.wording import date_time
-from ..json_api import ApiError
-from .client import PrometheusClient, RangeSeries
-from .naming import escaped
-from .pace import Grid
+from incident_commander.core.alert import Alert
+from incident_commander.core.discovery.hosts import Address
+from incident_commander.core.telemetry import AlertSignal, Gap, Incomplete, from_epoch, gaps_of
+from incident_commander.core.texts.wording import date_time
+from incident_commander.telemetry.json_api import ApiError
+
+from ..client import PrometheusClient, RangeSeries
+from ..naming import escaped
+from ..pace import Grid
 
 MOST_PROBES = 20
 """The maximum number of failing probes that are explained for one incident."""

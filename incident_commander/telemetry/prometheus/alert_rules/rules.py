@@ -9,10 +9,11 @@ from dataclasses import dataclass
 import promql_parser as promql
 from pydantic import BaseModel
 
-from ...domain.alert import Alert
-from ..json_api import ApiError
-from .client import PrometheusClient
-from .expressions import Refused, name_of, parsed, reach_of, selectors_of
+from incident_commander.core.alert import Alert
+from incident_commander.telemetry.json_api import ApiError
+
+from ..client import PrometheusClient
+from ..expressions import Refused, name_of, parsed, reach_of, selectors_of
 
 _DEEPEST_RECORDING = 3
 """The maximum depth to which nested recording rules are followed. kube-prometheus uses up to three levels."""

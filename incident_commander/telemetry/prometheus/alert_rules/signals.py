@@ -10,17 +10,18 @@ from typing import NamedTuple
 import numpy as np
 import promql_parser as promql
 
-from ...domain.alert import Alert
-from ...domain.base import ServiceName
-from ...domain.telemetry import AlertSignal, FloatArray, Gap, Incomplete, MetricSeries, Window
-from ...domain.texts.messages import some_of
-from ..json_api import ApiError
-from ..ttl_cache import TtlCache
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import AlertSignal, FloatArray, Gap, Incomplete, MetricSeries, Window
+from incident_commander.core.texts.messages import some_of
+from incident_commander.telemetry.json_api import ApiError
+from incident_commander.telemetry.ttl_cache import TtlCache
+
+from ..client import PrometheusClient, RangeAnswer, RangeSeries, partial_gaps
+from ..expressions import Refused, expression_in, parsed, parsed_from_outside, reach_of, restricted, selectors_of
+from ..pace import MOST_POINTS, Grid, Pace
 from .alert_series import COMPARISONS, crossed, own_series, value_at, with_zeros
-from .client import PrometheusClient, RangeAnswer, RangeSeries, partial_gaps
 from .conditions import Condition, conditions_of
-from .expressions import Refused, expression_in, parsed, parsed_from_outside, reach_of, restricted, selectors_of
-from .pace import MOST_POINTS, Grid, Pace
 from .rules import Rules, read_rules
 
 MOST_QUERIES = 19

@@ -10,26 +10,27 @@ from dataclasses import replace
 
 import numpy as np
 
-from ...analysis.risks import headroom
-from ...domain.alert import REPLACED_SERVICE
-from ...domain.base import ServiceName
-from ...domain.ports import SourceUnavailable
-from ...domain.risk import Capacities, Capacity
-from ...domain.telemetry import Gap, MetricSeries, Window
-from ..json_api import ApiError
-from .client import PrometheusClient, RangeSeries, partial_gaps
-from .dotted_names import DottedNames, classic_labels
-from .families import Labels, instance_of
-from .inventory import Surveyor
-from .naming import Naming
-from .pace import INTERVAL, Pace
-from .queries import Queries
-from .readings import selected_names
+from incident_commander.core.alert import REPLACED_SERVICE
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.risk import Capacities, Capacity
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, MetricSeries, Window
+from incident_commander.diagnosis.risks import headroom
+from incident_commander.telemetry.json_api import ApiError
+
+from ..client import PrometheusClient, RangeSeries, partial_gaps
+from ..dotted_names import DottedNames, classic_labels
+from ..families import Labels, instance_of
+from ..naming import Naming
+from ..pace import INTERVAL, Pace
+from ..queries import Queries
+from ..readings import selected_names
+from ..selectors import one_of
+from ..services.inventory import Surveyor
+from ..services.survey import measures_of, metadata_of
 from .resource_identity import identity_of, identity_of_expiry, is_image, name_of, replica_set_of
 from .resource_pages import ANY_POD, LIMIT, history_query, key_of, of_workload, pages_of, replaceable_pod_label
 from .resources import Resource, resources_among, seconds_until_expiry
-from .selectors import one_of
-from .survey import measures_of, metadata_of
 from .upkeep import Upkeep, with_own_namespace
 
 NAME = "Prometheus"

@@ -7,10 +7,11 @@ from typing import Literal, Self
 
 from pydantic import Field, PositiveFloat, model_validator
 
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
-from ...domain.risk import RiskKind
-from .readings import check_selectors
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.risk import RiskKind
+from incident_commander.core.files.toml import load_toml
+
+from ..readings import check_selectors
 
 
 class Reset(Value):

@@ -6,8 +6,8 @@ The labels are expected in their classic spelling, without dots.
 import re
 from urllib.parse import urlsplit
 
-from .families import Labels, instance_of
-from .naming import POD_WORKLOAD
+from ..families import Labels, instance_of
+from ..naming import POD_WORKLOAD
 from .resources import Resource
 
 Identity = dict[str, str]

@@ -5,11 +5,11 @@ import re
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 
-from .families import Labels
-from .metrics import LONGEST_QUERY
-from .naming import POD_WORKLOAD
+from ..families import Labels
+from ..metrics import LONGEST_QUERY
+from ..naming import POD_WORKLOAD
+from ..selectors import escaped
 from .resources import Resource
-from .selectors import escaped
 
 LIMIT = "ic_limit"
 """The label that marks a limit in the result of `history_query`."""

@@ -6,15 +6,16 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from ...analysis.meaning import Measure, pairs_among
-from ...domain.discovery.programs import program, program_named
-from ...domain.risk import CERTIFICATE, UTILIZATIONS, RiskKind
-from ...domain.telemetry import FloatArray
+from incident_commander.core.diagnosis.risk import CERTIFICATE, UTILIZATIONS, RiskKind
+from incident_commander.core.discovery.programs import program, program_named
+from incident_commander.core.telemetry import FloatArray
+from incident_commander.diagnosis.meaning import Measure, pairs_among
+
+from ..naming import Label
+from ..queries import Queries
+from ..readings import MetricDefinition, selected_names
+from ..services.survey import prefix_of
 from .limits import KnownLimit, Reset, known_limits
-from .naming import Label
-from .queries import Queries
-from .readings import MetricDefinition, selected_names
-from .survey import prefix_of
 
 _HARMLESS = frozenset(("swap", "huge", "hugepages", "virtual", "vmalloc", "rate"))  # these may reach their limit
 _PARTS = "sum without (id,image,pool,conn_type,jvm_memory_pool_name)"  # such as the generations of a heap

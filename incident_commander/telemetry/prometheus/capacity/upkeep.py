@@ -3,16 +3,17 @@
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
-from ...analysis.risks import left_at_renewal
-from ...analysis.risks.steady_growth import MAX_HORIZON_SECONDS
-from ...domain.risk import Capacity
-from .client import RangeSeries
-from .families import Labels, instance_of
+from incident_commander.core.diagnosis.risk import Capacity
+from incident_commander.diagnosis.risks import left_at_renewal
+from incident_commander.diagnosis.risks.steady_growth import MAX_HORIZON_SECONDS
+
+from ..client import RangeSeries
+from ..families import Labels, instance_of
+from ..selectors import matcher
+from ..services.survey import prefix_of
 from .limits import known_limits
 from .resource_pages import key_of, of_workload, pattern_of, pod_label
 from .resources import Resource, seconds_until_expiry
-from .selectors import matcher
-from .survey import prefix_of
 
 Read = Callable[[str], Awaitable[list[RangeSeries]]]
 

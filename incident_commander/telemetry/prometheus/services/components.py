@@ -4,13 +4,14 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 
-from ...domain.base import ServiceName
-from ...domain.discovery.draft import Draft
-from ...domain.discovery.hosts import Address
-from ...domain.discovery.joining import Basis, Evidence, joined, renamings
-from ...domain.discovery.programs import program_in_name, program_named
-from ...domain.telemetry import Topology
-from .naming import JOB, Naming
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.hosts import Address
+from incident_commander.core.discovery.joining import Basis, Evidence, joined, renamings
+from incident_commander.core.discovery.programs import program_in_name, program_named
+from incident_commander.core.telemetry import Topology
+
+from ..naming import JOB, Naming
 from .other_names import self_reported_names, watched_containers, workloads_of_programs
 from .same_targets import pod_of, sharing_addresses, with_reported_pods
 from .survey import HOST_NAME, OF_MACHINES, PROBE, PROBED_ADDRESS, PROCESSES, Sample, Survey, prefix_of

@@ -4,10 +4,11 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
-from ...domain.base import ServiceName
-from ...domain.discovery.draft import Draft
-from ...domain.discovery.joining import Basis, Evidence
-from ...domain.telemetry import FormerName
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.joining import Basis, Evidence
+from incident_commander.core.telemetry import FormerName
+
 from .proxy_backends import Backend
 from .survey import COMPOSE_LABELS, Sample
 

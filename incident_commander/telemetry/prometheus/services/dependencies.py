@@ -3,11 +3,12 @@
 import re
 from collections.abc import Iterator
 
-from ...analysis.meaning import peer_labels
-from ...domain.base import ServiceName
-from ...domain.discovery.draft import Draft
-from ...domain.discovery.programs import program, program_named, programs_in, protocols_in
-from ...domain.telemetry import FormerName
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.programs import program, program_named, programs_in, protocols_in
+from incident_commander.core.telemetry import FormerName
+from incident_commander.diagnosis.meaning import peer_labels
+
 from .components import Components
 from .compose_backends import join_compose_backends
 from .peer_names import PeerNames, namespace_of, rpc_calls

@@ -6,14 +6,15 @@ The rules are those of that version. They decide nothing about the topology, and
 import re
 from collections.abc import Iterable, Iterator, Sequence
 
-from ...domain.base import ServiceName
-from ...domain.discovery.draft import Draft
-from ...domain.discovery.hosts import Address
-from ...domain.discovery.joining import Basis, Evidence
-from ...domain.discovery.programs import program_in_name, words_in
-from ...domain.telemetry import Topology
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.hosts import Address
+from incident_commander.core.discovery.joining import Basis, Evidence
+from incident_commander.core.discovery.programs import program_in_name, words_in
+from incident_commander.core.telemetry import Topology
+
+from ..naming import Naming
 from .components import Components, job_name
-from .naming import Naming
 from .proxy_backends import Backend
 from .survey import PROCESSES, Sample, Survey
 

@@ -6,18 +6,19 @@ import time
 from collections.abc import Sequence, Set
 from dataclasses import dataclass, replace
 
-from ...domain.telemetry import FormerName, Gap, Topology
-from ..json_api import ApiError
-from .client import PrometheusClient, partial_gaps
+from incident_commander.core.telemetry import FormerName, Gap, Topology
+from incident_commander.telemetry.json_api import ApiError
+
+from ..client import PrometheusClient, partial_gaps
+from ..derived_readings import derived_readings
+from ..naming import Naming, Split
+from ..queries import Queries
+from ..readings import MetricDefinition
 from .components import Components
 from .dependencies import add_dependencies
-from .derived_readings import derived_readings
 from .former_draft import former_draft
 from .joined_names import JoinedNames
-from .naming import Naming, Split
 from .probed_services import add_probed_services
-from .queries import Queries
-from .readings import MetricDefinition
 from .reported_programs import ReportedPrograms, without_reporters
 from .senders import add_senders
 from .splits import separation_of

@@ -6,11 +6,12 @@ The rules for probes are those of that version. They decide nothing about the to
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
-from ...domain.base import ServiceName
-from ...domain.discovery.draft import Draft
-from ...domain.discovery.hosts import WEB_PORTS, Address
-from ...domain.discovery.programs import program, programs_at
-from ...domain.telemetry import FormerName
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.hosts import WEB_PORTS, Address
+from incident_commander.core.discovery.programs import program, programs_at
+from incident_commander.core.telemetry import FormerName
+
 from .components import Components, job_name
 from .former_draft import aliases_of
 from .survey import Sample

@@ -5,11 +5,12 @@ from collections.abc import Iterable, Iterator
 from functools import cache
 from pathlib import Path
 
-from ...domain.base import Value
-from ...domain.discovery.programs import words_in
-from ...domain.files.toml import load_toml
-from .naming import Label, Pattern, PlainPattern
-from .selectors import underscored
+from incident_commander.core.base import Value
+from incident_commander.core.discovery.programs import words_in
+from incident_commander.core.files.toml import load_toml
+
+from ..naming import Label, Pattern, PlainPattern
+from ..selectors import underscored
 
 _USABLE_NAME = re.compile(r"[a-zA-Z][a-zA-Z0-9_./-]{0,127}")
 

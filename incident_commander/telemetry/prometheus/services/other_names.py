@@ -3,12 +3,13 @@
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 
-from ...domain.base import ServiceName
-from ...domain.discovery.draft import Draft
-from ...domain.discovery.hosts import Address
-from ...domain.discovery.joining import Basis, Evidence
-from ...domain.discovery.programs import program
-from .naming import Naming
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.hosts import Address
+from incident_commander.core.discovery.joining import Basis, Evidence
+from incident_commander.core.discovery.programs import program
+
+from ..naming import Naming
 from .same_targets import TargetsByName, pod_of, sharing_pods, workload_of
 from .survey import Sample
 

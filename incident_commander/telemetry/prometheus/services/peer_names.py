@@ -4,10 +4,11 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
-from ...domain.base import ServiceName
-from ...domain.discovery.draft import Draft
-from ...domain.discovery.hosts import Address
-from ...domain.telemetry import FormerName
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.hosts import Address
+from incident_commander.core.telemetry import FormerName
+
 from .label_roles import label_roles
 from .survey import CLIENT_METRIC, RPC_LABELS, RPC_SERVER_METRIC, Labels, Sample, Survey
 

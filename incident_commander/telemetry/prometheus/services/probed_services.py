@@ -3,12 +3,13 @@
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 
-from ...domain.base import ServiceName
-from ...domain.discovery.draft import Draft
-from ...domain.discovery.hosts import WEB_PORTS, Address
-from ...domain.discovery.joining import Basis, Evidence
-from ...domain.discovery.listeners import listener_at, only_instance_at
-from ...domain.discovery.programs import program, programs_at
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.hosts import WEB_PORTS, Address
+from incident_commander.core.discovery.joining import Basis, Evidence
+from incident_commander.core.discovery.listeners import listener_at, only_instance_at
+from incident_commander.core.discovery.programs import program, programs_at
+
 from .components import Components, job_name
 from .survey import Sample
 

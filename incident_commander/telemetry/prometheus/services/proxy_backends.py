@@ -4,11 +4,16 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
-from ...domain.base import ServiceName
-from ...domain.discovery.draft import Draft
-from ...domain.discovery.hosts import Address
-from ...domain.discovery.joining import Basis, Evidence
-from ...domain.discovery.listeners import backend_named, listener_at, only_application_on, only_instance_at
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.hosts import Address
+from incident_commander.core.discovery.joining import Basis, Evidence
+from incident_commander.core.discovery.listeners import (
+    backend_named,
+    listener_at,
+    only_application_on,
+    only_instance_at,
+)
 
 _PROVIDER = re.compile(r"@[a-z]+$")
 """Matches what Traefik adds to the name of a backend, as in `shop@docker`."""

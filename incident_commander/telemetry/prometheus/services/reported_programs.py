@@ -6,18 +6,19 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from ...domain.base import ServiceName
-from ...domain.discovery.draft import Draft
-from ...domain.discovery.hosts import Address
-from ...domain.discovery.joining import Basis, Evidence
-from ...domain.discovery.programs import program_in_name, program_named
-from ...domain.telemetry import FormerName
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.hosts import Address
+from incident_commander.core.discovery.joining import Basis, Evidence
+from incident_commander.core.discovery.programs import program_in_name, program_named
+from incident_commander.core.telemetry import FormerName
+
+from ..naming import Label, Naming
+from ..readings import MetricDefinition
+from ..selectors import one_of
 from .components import MOST_PROCESS_GROUPS
 from .label_roles import label_roles
-from .naming import Label, Naming
-from .readings import MetricDefinition
 from .reports import HOST, Report, reports
-from .selectors import one_of
 from .survey import Sample, Survey, prefix_of
 
 MAX_SERVERS = 30

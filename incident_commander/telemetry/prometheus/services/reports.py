@@ -7,11 +7,12 @@ from typing import Any, Literal
 
 from pydantic import model_validator
 
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
-from ...domain.telemetry import ServiceKind
-from .naming import Label, Naming
-from .readings import MetricDefinition
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import load_toml
+from incident_commander.core.telemetry import ServiceKind
+
+from ..naming import Label, Naming
+from ..readings import MetricDefinition
 
 HOST = Label(label="exported_host", otherwise=("host",))
 """The label with which an agent names the machine that it runs on."""

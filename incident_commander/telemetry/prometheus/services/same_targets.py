@@ -3,10 +3,11 @@
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from ...domain.discovery.hosts import WEB_PORTS, Address
-from ...domain.discovery.joining import Basis, Evidence
-from ...domain.discovery.programs import program_in_name
-from .naming import Naming
+from incident_commander.core.discovery.hosts import WEB_PORTS, Address
+from incident_commander.core.discovery.joining import Basis, Evidence
+from incident_commander.core.discovery.programs import program_in_name
+
+from ..naming import Naming
 from .survey import OWN_POD, Sample
 
 _POD_LABELS = ("pod", "kubernetes_pod_name", "k8s_pod_name", "pod_name")

@@ -3,11 +3,12 @@
 from collections import defaultdict
 from collections.abc import Iterator, Set
 
-from ...domain.alert import PRACTICE_RUN_LABEL
-from ...domain.discovery.draft import Draft
-from ...domain.discovery.joining import Basis, Evidence
-from ...domain.discovery.programs import program_in_name
-from .naming import Naming
+from incident_commander.core.alert import PRACTICE_RUN_LABEL
+from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.joining import Basis, Evidence
+from incident_commander.core.discovery.programs import program_in_name
+
+from ..naming import Naming
 from .survey import OF_SENDERS, Sample, Survey, is_about_backends
 
 MAX_SENDER_ADDRESSES = 20

@@ -9,14 +9,15 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain, combinations
 
-from ...domain.base import ServiceName
-from ...domain.discovery.hosts import Address
-from ...domain.discovery.programs import program_named, words_in
-from ...domain.telemetry import FormerName, Gap
-from ...domain.texts.messages import some_of
+from incident_commander.core.base import ServiceName
+from incident_commander.core.discovery.hosts import Address
+from incident_commander.core.discovery.programs import program_named, words_in
+from incident_commander.core.telemetry import FormerName, Gap
+from incident_commander.core.texts.messages import some_of
+
+from ..naming import JOB, WITHOUT_NUMBER, Label, Naming, Split
+from ..selectors import escaped, spellings, underscored
 from .label_roles import LabelPattern, label_roles
-from .naming import JOB, WITHOUT_NUMBER, Label, Naming, Split
-from .selectors import escaped, spellings, underscored
 from .senders import senders_in
 from .survey import OF_MACHINES, PROBE, PROCESSES, Labels, Sample, Survey, prefix_of
 

@@ -9,14 +9,15 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import chain, islice
 
-from ...analysis.meaning import Measure, measure_of, pairs_among, peer_labels
-from ...domain.discovery.programs import program, program_named, programs_in, protocols_in
-from ..json_api import ApiError
-from .client import Metadata, PrometheusClient, Warnings
+from incident_commander.core.discovery.programs import program, program_named, programs_in, protocols_in
+from incident_commander.diagnosis.meaning import Measure, measure_of, pairs_among, peer_labels
+from incident_commander.telemetry.json_api import ApiError
+
+from ..client import Metadata, PrometheusClient, Warnings
+from ..selectors import label_list, one_of, spellings
+from ..spelling import Spelling, classic_name, with_classic_labels
 from .label_roles import label_roles
 from .reports import reported_labels, reported_metrics
-from .selectors import label_list, one_of, spellings
-from .spelling import Spelling, classic_name, with_classic_labels
 
 MOST_NAMES = 20_000
 """The maximum number of metric names that are interpreted."""

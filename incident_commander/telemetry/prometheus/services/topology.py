@@ -3,16 +3,17 @@
 import asyncio
 from collections.abc import Mapping
 
-from ...domain.base import ServiceName
-from ...domain.ports import NotConfigured, SourceUnavailable
-from ...domain.telemetry import Gap, Service, ServiceKind, Topology
-from ..json_api import ApiError
-from ..topology.merging import merged_topology
-from ..ttl_cache import TtlCache
-from .client import PrometheusClient, partial_gaps
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import NotConfigured, SourceUnavailable
+from incident_commander.core.telemetry import Gap, Service, ServiceKind, Topology
+from incident_commander.telemetry.json_api import ApiError
+from incident_commander.telemetry.topology.merging import merged_topology
+from incident_commander.telemetry.ttl_cache import TtlCache
+
+from ..client import PrometheusClient, partial_gaps
+from ..naming import relabelled
+from ..queries import Calls, Queries
 from .inventory import Surveyor
-from .naming import relabelled
-from .queries import Calls, Queries
 
 KNOWN_SECONDS = 300.0
 """How long the topology is cached. It rarely changes."""

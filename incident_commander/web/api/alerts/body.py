@@ -14,11 +14,12 @@ from fastapi import Request
 from pydantic import BaseModel, JsonValue, ValidationError
 from starlette.requests import ClientDisconnect
 
-from ..domain.json_schema import inline_references
-from ..ingest import MAX_BODY_BYTES, Overloaded
+from incident_commander.alerts import MAX_BODY_BYTES, Overloaded
+from incident_commander.core.utilities.json_schema import inline_references
+
+from ..problems import Refused, TooLarge
 from .json_size import SLICE_BYTES, TooManyValues, ValueCounter
 from .json_steps import loads_in_steps
-from .problems import Refused, TooLarge
 
 M = TypeVar("M", bound=BaseModel)
 T = TypeVar("T")

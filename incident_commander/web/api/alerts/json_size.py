@@ -6,8 +6,15 @@ The count is checked first because a parsed body can need 25 times its size in m
 import codecs
 import re
 
-from ..ingest.limits import MAX_CONTAINERS, MAX_EXTRA_ENTRIES, MAX_LABELS, MAX_VALUES, VALUES_OF_ANY_SHAPE
-from .problems import Refused
+from incident_commander.alerts.parsing.limits import (
+    MAX_CONTAINERS,
+    MAX_EXTRA_ENTRIES,
+    MAX_LABELS,
+    MAX_VALUES,
+    VALUES_OF_ANY_SHAPE,
+)
+
+from ..problems import Refused
 
 SLICE_BYTES = 16 * 1024
 """The number of bytes to scan in one step, which takes a few milliseconds at most."""

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
-from ..domain.texts.wording import counted
+from incident_commander.core.texts.wording import counted
 
 QUIET_SECONDS = 3600.0
 """The minimum time between two notifications about one endpoint. The later one reports the refusals in between."""

@@ -8,12 +8,9 @@ from fastapi import APIRouter, Request
 from fastapi.responses import JSONResponse
 from pydantic import BaseModel, JsonValue
 
-from ..access.senders import UnknownSender
-from ..domain.base import JsonObject
-from ..domain.change import ReportedChange
-from ..ingest import BadAlert, parse_pagerduty, parse_pagerduty_change
-from ..ingest.deployments import Ignored, parse_deployment
-from ..ingest.sources.pagerduty import (
+from incident_commander.alerts import BadAlert, parse_pagerduty, parse_pagerduty_change
+from incident_commander.alerts.deployments import Ignored, parse_deployment
+from incident_commander.alerts.sources.pagerduty import (
     MAX_DEDUP_KEY_CHARACTERS,
     MAX_LINKS,
     MAX_SUMMARY_CHARACTERS,
@@ -21,10 +18,14 @@ from ..ingest.sources.pagerduty import (
     SEVERITY_WORDS,
     PagerDutyEvent,
 )
-from .alert_requests import any_body, read_alerts, report_failed
-from .guards.gate import HAS_SECRET
-from .problems import Fault, Problem, Refused, fault_of
-from .services import ApiServices
+from incident_commander.core.access.senders import UnknownSender
+from incident_commander.core.base import JsonObject
+from incident_commander.core.change import ReportedChange
+
+from ..guards.gate import HAS_SECRET
+from ..problems import Fault, Problem, Refused, fault_of
+from ..services import ApiServices
+from .requests import any_body, read_alerts, report_failed
 
 
 class EventTaken(BaseModel):

@@ -9,21 +9,22 @@ from fastapi import Request
 from pydantic import BaseModel, JsonValue
 from starlette.types import Message
 
-from ..domain.alert import Alert, AlertStatus, Severity
-from ..domain.telemetry import Change
-from ..ingest import BadAlert, Parsed
-from ..ingest.deployments import Ignored, parse_deployment
-from ..ingest.heartbeats import is_trial, meant_for_alerting
-from ..ingest.identity import identify
-from ..ingest.opsgenie.alerts import read_alert
-from ..ingest.other_formats import recognise
-from ..ingest.sources import ENDPOINTS, Post, any_sender, prometheus
-from ..ingest.sources.pagerduty import integration, parse_pagerduty, parse_pagerduty_change
-from ..ingest.sources.sns import parse_sns
-from ..ingest.webhooks.conversion import missing_fields, recognise_sender
-from ..ingest.webhooks.sender_file import Sender, built_in_senders
+from incident_commander.alerts import BadAlert, Parsed
+from incident_commander.alerts.deployments import Ignored, parse_deployment
+from incident_commander.alerts.heartbeats import is_trial, meant_for_alerting
+from incident_commander.alerts.naming.identity import identify
+from incident_commander.alerts.opsgenie.alerts import read_alert
+from incident_commander.alerts.parsing.other_formats import recognise
+from incident_commander.alerts.sources import ENDPOINTS, Post, any_sender, prometheus
+from incident_commander.alerts.sources.pagerduty import integration, parse_pagerduty, parse_pagerduty_change
+from incident_commander.alerts.sources.sns import parse_sns
+from incident_commander.alerts.webhooks.conversion import missing_fields, recognise_sender
+from incident_commander.alerts.webhooks.sender_file import Sender, built_in_senders
+from incident_commander.core.alert import Alert, AlertStatus, Severity
+from incident_commander.core.telemetry import Change
+
+from ..problems import Fault, Refused, fault_of
 from .body import read_parsed
-from .problems import Fault, Refused, fault_of
 
 _GENERIC = any_sender.ENDPOINT.path
 

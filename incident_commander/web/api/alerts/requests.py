@@ -8,13 +8,14 @@ from fastapi import Request, Response
 from pydantic import BaseModel, JsonValue
 from starlette.requests import ClientDisconnect
 
-from ..ingest import AlertOutcome, BadAlert, Parsed, TooManyAlerts, shown
-from ..ingest.truncated import record_truncated
+from incident_commander.alerts import AlertOutcome, BadAlert, Parsed, TooManyAlerts, shown
+from incident_commander.alerts.truncated import record_truncated
+
+from ..guards.gate import UNPROVEN
+from ..problems import Fault, Problem, Refused, TooLarge, fault_of
+from ..services import ApiServices
 from .body import read_parsed
-from .guards.gate import UNPROVEN
 from .json_size import TooManyValues
-from .problems import Fault, Problem, Refused, TooLarge, fault_of
-from .services import ApiServices
 
 T = TypeVar("T")
 

@@ -9,12 +9,13 @@ from fastapi import APIRouter, Request, Response
 from fastapi.responses import JSONResponse
 from pydantic import BaseModel, JsonValue
 
-from ..domain.alert import URGENT
-from ..ingest import BadAlert, Parsed, TooManyAlerts
-from ..ingest.sources import ENDPOINTS, Endpoint, Post, prometheus
-from .alert_requests import REFUSALS, AlertsAnswer, AlertsRefused, read_alerts, take, take_in
-from .problems import Fault, Refused, fault_of
-from .services import ApiServices
+from incident_commander.alerts import BadAlert, Parsed, TooManyAlerts
+from incident_commander.alerts.sources import ENDPOINTS, Endpoint, Post, prometheus
+from incident_commander.core.alert import URGENT
+
+from ..problems import Fault, Refused, fault_of
+from ..services import ApiServices
+from .requests import REFUSALS, AlertsAnswer, AlertsRefused, read_alerts, take, take_in
 
 
 class V1Answer(BaseModel):

@@ -7,12 +7,13 @@ from typing import cast
 from fastapi import FastAPI, Request, Response
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from ..ingest.sources import ENDPOINTS
-from .alert_requests import take
-from .alerts import reader
-from .guards.gate import RequestGate
-from .guards.headers import SecurityHeaders
-from .services import ApiServices
+from incident_commander.alerts.sources import ENDPOINTS
+
+from ..guards.gate import RequestGate
+from ..guards.headers import SecurityHeaders
+from ..services import ApiServices
+from .requests import take
+from .routes import reader
 
 _ENDPOINTS = {endpoint.path: endpoint for endpoint in ENDPOINTS}
 

@@ -8,10 +8,11 @@ from datetime import UTC, datetime
 from fastapi import APIRouter, Request, Response
 from pydantic import JsonValue
 
-from ..ingest import BadAlert, Parsed, read_envelope, read_notification
-from .alert_requests import REFUSALS, AlertsAnswer, answer_taken, any_body, read_alerts, report_refusal, take_in
-from .problems import Problem, fault_of
-from .services import ApiServices
+from incident_commander.alerts import BadAlert, Parsed, read_envelope, read_notification
+
+from ..problems import Problem, fault_of
+from ..services import ApiServices
+from .requests import REFUSALS, AlertsAnswer, answer_taken, any_body, read_alerts, report_refusal, take_in
 
 _ENVELOPE: JsonValue = {
     "type": "object",

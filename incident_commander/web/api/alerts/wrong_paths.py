@@ -5,14 +5,15 @@ from collections.abc import Mapping
 from starlette.requests import Request
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from ..ingest import Overloaded, shown, sources
-from ..ingest.other_formats import recognise
-from .alert_requests import sender_of
+from incident_commander.alerts import Overloaded, shown, sources
+from incident_commander.alerts.parsing.other_formats import recognise
+
+from ..guards.gate import RequestGate
+from ..opsgenie.protocol import BEGAN
+from ..problems import Fault, Refused, answer
+from ..services import ApiServices
 from .body import read_parsed
-from .guards.gate import RequestGate
-from .opsgenie.protocol import BEGAN
-from .problems import Fault, Refused, answer
-from .services import ApiServices
+from .requests import sender_of
 
 ENDPOINTS = {endpoint.path: endpoint.takes for endpoint in sources.ENDPOINTS} | {
     "/api/alerts/sns": "CloudWatch alarms by SNS",

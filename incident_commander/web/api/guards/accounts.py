@@ -3,13 +3,14 @@
 from fastapi import APIRouter, Request
 from pydantic import Field
 
-from ...access.accounts import LONGEST_TOKEN_DAYS
-from ...access.identity import Identity, client_of
-from ...access.overview import OwnCredential, Person, account_url, own_credentials, people, person
-from ...access.rights import Right
-from ...domain.base import Value
-from ...paging.personal.losses import AccountChange, ChannelLoss, channel_loss
-from ..body import body_of, read_as
+from incident_commander.core.access.accounts import LONGEST_TOKEN_DAYS
+from incident_commander.core.access.identity import Identity, client_of
+from incident_commander.core.access.overview import OwnCredential, Person, account_url, own_credentials, people, person
+from incident_commander.core.access.rights import Right
+from incident_commander.core.base import Value
+from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, channel_loss
+
+from ..alerts.body import body_of, read_as
 from ..operators import GUARDED, Acting
 from ..services import ApiServices
 

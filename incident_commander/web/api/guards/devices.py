@@ -3,12 +3,13 @@
 from fastapi import APIRouter, Request
 from pydantic import Field
 
-from ...access.authenticator import LONGEST_NAME
-from ...access.identity import Identity
-from ...domain.base import Value
-from ...paging.channels.web_push import Subscription
-from ...paging.personal.device_check import DeviceState, KnownDevice, check_device
-from ..body import body_of, read_as
+from incident_commander.core.access.authenticator import LONGEST_NAME
+from incident_commander.core.access.identity import Identity
+from incident_commander.core.base import Value
+from incident_commander.oncall.channels.web_push import Subscription
+from incident_commander.oncall.personal.device_check import DeviceState, KnownDevice, check_device
+
+from ..alerts.body import body_of, read_as
 from ..operators import GUARDED
 from ..services import ApiServices
 

@@ -7,19 +7,20 @@ import httpx
 from fastapi import Request
 from starlette.types import ASGIApp
 
-from ...access import Operator
-from ...access.identity import client_of, cookie_name
-from ...access.origins import Origins, how_to_admit
-from ...access.rights import Forbidden
-from ...access.rules import Rule, rules
-from ...access.senders import Senders, UnknownSender, api_key
-from ...domain.base import Digest
-from ...domain.log_access import limit_logs_to
-from ...ingest.sources import ENDPOINTS, Endpoint
-from ...ingest.sources.pagerduty import ROUTING_KEY_CHARACTERS
-from ...response.approvers import approvers_for
-from ...response.people.permission import Fields, Permission
-from ..body import read_bytes, read_json
+from incident_commander.alerts.sources import ENDPOINTS, Endpoint
+from incident_commander.alerts.sources.pagerduty import ROUTING_KEY_CHARACTERS
+from incident_commander.core.access import Operator
+from incident_commander.core.access.identity import client_of, cookie_name
+from incident_commander.core.access.origins import Origins, how_to_admit
+from incident_commander.core.access.rights import Forbidden
+from incident_commander.core.access.rules import Rule, rules
+from incident_commander.core.access.senders import Senders, UnknownSender, api_key
+from incident_commander.core.base import Digest
+from incident_commander.core.privacy.log_access import limit_logs_to
+from incident_commander.incidents.fixing.approvers import approvers_for
+from incident_commander.incidents.people.permission import Fields, Permission
+
+from ..alerts.body import read_bytes, read_json
 from ..problems import Refused
 
 _IN_PROCESS = "incident_commander.in_process"

@@ -2,7 +2,7 @@
 
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from ...access.content_policy import content_policy
+from incident_commander.core.access.content_policy import content_policy
 
 _ALL = {b"x-content-type-options": b"nosniff", b"x-frame-options": b"DENY", b"referrer-policy": b"same-origin"}
 _DATA = _ALL | {b"content-security-policy": content_policy().encode(), b"cache-control": b"no-store"}

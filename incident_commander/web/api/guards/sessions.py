@@ -7,18 +7,19 @@ from urllib.parse import urlsplit
 from fastapi import APIRouter, Request, Response
 from pydantic import Field
 
-from ...access import Operator
-from ...access.identity import SHORT_SESSION, Identity, client_of, cookie_name
-from ...access.phone_codes import use_code
-from ...access.rights import RIGHTS, Forbidden, Right
-from ...domain.base import Value
-from ...store.accounts import Account
-from ..body import body_of, read_as
+from incident_commander.core.access import Operator
+from incident_commander.core.access.identity import SHORT_SESSION, Identity, client_of, cookie_name
+from incident_commander.core.access.phone_codes import use_code
+from incident_commander.core.access.rights import RIGHTS, Forbidden, Right
+from incident_commander.core.base import Value
+from incident_commander.core.store.repositories.accounts import Account
+
+from ..alerts.body import body_of, read_as
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
 
 if TYPE_CHECKING:
-    from ...access.oidc import Provider
+    from incident_commander.core.access.oidc import Provider
 
 AT_THE_PROVIDER = timedelta(minutes=10)
 
@@ -86,7 +87,7 @@ def sessions_router(identity: Identity) -> APIRouter:
     """Create the routes under `/api/session`."""
     router, provider = APIRouter(tags=["people"], responses={**GUARDED, 409: {"model": Problem}}), None
     if identity.settings.oidc_issuer:
-        from ...access.oidc import Provider  # authlib loads slowly
+        from incident_commander.core.access.oidc import Provider  # authlib loads slowly
 
         provider = Provider(identity.settings)
 

@@ -5,13 +5,14 @@ from typing import Annotated
 from fastapi import APIRouter, Path
 from pydantic import BaseModel
 
-from ..domain.base import IncidentId
-from ..response.people.action_items import ActionItem, action_items
-from ..response.stage_context import load_record
-from .incidents import IncidentKey
-from .operators import GUARDED, NO_INCIDENT, Acting
-from .problems import Problem
-from .services import ApiServices
+from incident_commander.core.base import IncidentId
+from incident_commander.incidents.people.action_items import ActionItem, action_items
+from incident_commander.incidents.stage_context import load_record
+
+from ..operators import GUARDED, NO_INCIDENT, Acting
+from ..problems import Problem
+from ..services import ApiServices
+from .routes import IncidentKey
 
 
 class ActionItemList(BaseModel):

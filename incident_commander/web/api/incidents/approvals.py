@@ -5,16 +5,17 @@ from typing import Literal, Self
 from fastapi import APIRouter, Request
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
-from ..access import reason_of
-from ..domain.base import Digest, IncidentId
-from ..domain.plan import Argument
-from ..paging.decisions.teams import Responder
-from ..response.pending_approval import PendingApproval
-from .body import body_of, read_as
-from .incidents import IncidentKey
-from .operators import GUARDED, NO_INCIDENT, Acting
-from .problems import Problem
-from .services import ApiServices
+from incident_commander.core.access import reason_of
+from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.fixes.plan import Argument
+from incident_commander.incidents.fixing.pending_approval import PendingApproval
+from incident_commander.oncall.decisions.teams import Responder
+
+from ..alerts.body import body_of, read_as
+from ..operators import GUARDED, NO_INCIDENT, Acting
+from ..problems import Problem
+from ..services import ApiServices
+from .routes import IncidentKey
 
 MOST_ARGUMENTS = 20
 """The maximum number of arguments in an answer. No action in the catalogue has this many."""

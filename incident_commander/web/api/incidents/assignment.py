@@ -6,17 +6,18 @@ from typing import Annotated
 from fastapi import APIRouter, Request
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
-from ..access import Operator, reason_of
-from ..access.form_fields import filled
-from ..domain.base import IncidentId
-from ..paging.decisions.teams import Responder, Share, share_of
-from ..response.assignment import assign, hand_over, release
-from ..response.people.assignees import UnknownPerson
-from .body import body_of, read_as
-from .incidents import IncidentKey
-from .operators import GUARDED, NO_INCIDENT, Acting, entitlement_of, incident_refusals
-from .problems import Refused
-from .services import ApiServices
+from incident_commander.core.access import Operator, reason_of
+from incident_commander.core.access.form_fields import filled
+from incident_commander.core.base import IncidentId
+from incident_commander.incidents.people.assignees import UnknownPerson
+from incident_commander.incidents.people.assignment import assign, hand_over, release
+from incident_commander.oncall.decisions.teams import Responder, Share, share_of
+
+from ..alerts.body import body_of, read_as
+from ..operators import GUARDED, NO_INCIDENT, Acting, entitlement_of, incident_refusals
+from ..problems import Refused
+from ..services import ApiServices
+from .routes import IncidentKey
 
 LONGEST_NAME = 64
 _CHOOSE_ANOTHER = "choose a person in the routes who has a channel"

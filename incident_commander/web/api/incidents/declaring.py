@@ -2,15 +2,16 @@
 
 from fastapi import APIRouter, Request
 
-from ..domain.base import IncidentId
-from ..response.declaring import Declaration, Declared, declare
-from ..response.people.assignees import UnknownPerson
-from ..response.responders import ResponderAdded, ResponderAsked, add_responder
-from .body import body_of, read_as
-from .incidents import IncidentKey
-from .operators import GUARDED, Acting, incident_refusals
-from .problems import Refused
-from .services import ApiServices
+from incident_commander.core.base import IncidentId
+from incident_commander.incidents.people.assignees import UnknownPerson
+from incident_commander.incidents.people.declaring import Declaration, Declared, declare
+from incident_commander.incidents.people.responders import ResponderAdded, ResponderAsked, add_responder
+
+from ..alerts.body import body_of, read_as
+from ..operators import GUARDED, Acting, incident_refusals
+from ..problems import Refused
+from ..services import ApiServices
+from .routes import IncidentKey
 
 
 def declaring_router(services: ApiServices) -> APIRouter:

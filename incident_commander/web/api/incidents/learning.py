@@ -7,18 +7,19 @@ from typing import Self
 from fastapi import APIRouter, Request
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
-from ..domain.base import IncidentId, ServiceName
-from ..domain.findings import FaultKind
-from ..domain.labels import CauseLabel, LocalWeights
-from ..domain.memory import Cause
-from .body import body_of, read_as
-from .controls import Reason
-from .incidents import IncidentKey
+from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.diagnosis.labels import CauseLabel, LocalWeights
+from incident_commander.core.diagnosis.memory import Cause
+
+from ..alerts.body import body_of, read_as
+from ..controls import Reason
+from ..operators import GUARDED, Acting, incident_refusals
+from ..problems import Problem
+from ..services import ApiServices
 from .manual import ReasonGiven
 from .memory import CorrectionAsked, ServiceAsked
-from .operators import GUARDED, Acting, incident_refusals
-from .problems import Problem
-from .services import ApiServices
+from .routes import IncidentKey
 
 
 class ConfirmationAsked(BaseModel):

@@ -5,15 +5,16 @@ from datetime import timedelta
 from fastapi import APIRouter, Request
 from pydantic import BaseModel, ConfigDict, Field
 
-from ..domain.base import IncidentId
-from ..domain.incident import Incident
-from ..domain.manual import Closure
-from ..response.manual import ManualControl
-from .body import body_of, read_as
-from .controls import Reason
-from .incidents import IncidentKey
-from .operators import Acting, entitlement_of, incident_refusals
-from .services import ApiServices
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.manual import Closure
+from incident_commander.core.incident import Incident
+from incident_commander.incidents.people.manual import ManualControl
+
+from ..alerts.body import body_of, read_as
+from ..controls import Reason
+from ..operators import Acting, entitlement_of, incident_refusals
+from ..services import ApiServices
+from .routes import IncidentKey
 
 
 class ReasonGiven(BaseModel):

@@ -5,18 +5,19 @@ from typing import Annotated, Self
 from fastapi import APIRouter, Request
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validator
 
-from ..domain.base import IncidentId, ServiceName
-from ..domain.concealment import conceal_memory
-from ..domain.findings import FaultKind
-from ..domain.log_access import limit_logs_to
-from ..domain.memory import Cause, Memory
-from ..response.memory import Learned
-from .body import body_of, read_as
-from .controls import Reason
-from .incidents import IncidentKey
-from .operators import GUARDED, Acting
-from .problems import Problem
-from .services import ApiServices
+from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.diagnosis.memory import Cause, Memory
+from incident_commander.core.privacy.concealment import conceal_memory
+from incident_commander.core.privacy.log_access import limit_logs_to
+from incident_commander.incidents.learning.memory import Learned
+
+from ..alerts.body import body_of, read_as
+from ..controls import Reason
+from ..operators import GUARDED, Acting
+from ..problems import Problem
+from ..services import ApiServices
+from .routes import IncidentKey
 
 
 def _printable(written: str) -> str:

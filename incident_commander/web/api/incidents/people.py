@@ -7,11 +7,16 @@ from typing import Annotated
 from fastapi import APIRouter, Path, Request
 from pydantic import BaseModel, Field
 
-from ..domain.base import IncidentId
-from ..domain.incident import Incident
-from ..domain.manual import Order, Silence
-from ..paging.silenced import silence_warning
-from ..paging.silences import (
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.manual import Order, Silence
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.incidents.people import edits, requests
+from incident_commander.incidents.people.hints import hint
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.oncall.silenced import silence_warning
+from incident_commander.oncall.silences import (
     BadPattern,
     IncidentSilenceAsked,
     SilenceAsked,
@@ -20,18 +25,14 @@ from ..paging.silences import (
     silence_incident,
     silences,
 )
-from ..response.people import edits, requests
-from ..response.people.hints import hint
-from ..response.stage_context import load_record
-from ..store import Database
-from ..store.manual_changes import NotPossible
-from ..views.reports.peaks import stored_postmortem
-from ..views.reports.postmortems import load_with_figure
-from .body import M, body_of, read_as
-from .incidents import IncidentKey
-from .operators import Acting, entitlement_of, incident_refusals
-from .problems import Refused
-from .services import ApiServices
+from incident_commander.web.views.reports.peaks import stored_postmortem
+from incident_commander.web.views.reports.postmortems import load_with_figure
+
+from ..alerts.body import M, body_of, read_as
+from ..operators import Acting, entitlement_of, incident_refusals
+from ..problems import Refused
+from ..services import ApiServices
+from .routes import IncidentKey
 
 _INCIDENT = "/api/incidents/{incident_id}"
 REFUSALS = incident_refusals("The current state does not allow this. See the error for details.")

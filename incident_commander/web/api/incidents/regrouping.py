@@ -5,14 +5,15 @@ from typing import Annotated
 from fastapi import APIRouter, Path, Request
 from pydantic import BaseModel, ConfigDict, Field
 
-from ..domain.base import Fingerprint, IncidentId
-from ..domain.incident import Incident
-from ..ingest import merge, move, split
-from .body import body_of, read_as
-from .controls import Reason
-from .incidents import ID_PATTERN, IncidentKey
-from .operators import Acting, entitlement_of, incident_refusals
-from .services import ApiServices
+from incident_commander.alerts import merge, move, split
+from incident_commander.core.base import Fingerprint, IncidentId
+from incident_commander.core.incident import Incident
+
+from ..alerts.body import body_of, read_as
+from ..controls import Reason
+from ..operators import Acting, entitlement_of, incident_refusals
+from ..services import ApiServices
+from .routes import ID_PATTERN, IncidentKey
 
 MOST_ALERTS = 200
 """The maximum number of alerts that one split can move. An incident's page lists at most this many alerts."""

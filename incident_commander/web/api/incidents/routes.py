@@ -6,31 +6,32 @@ from typing import Annotated, Self, TypeVar
 from fastapi import APIRouter, Depends, Path, Query, Request
 from pydantic import BaseModel
 
-from ..consensus.certificate_file import CertificateFile
-from ..domain.alert import Alert
-from ..domain.base import IncidentId, RunId, utc_now
-from ..domain.concealment import conceal
-from ..domain.event import Event
-from ..domain.findings import Diagnosis
-from ..domain.incident import Incident, IncidentStatus
-from ..domain.labels import CauseLabel
-from ..domain.model_investigation import ModelInvestigation
-from ..domain.model_opinion import ModelOpinion
-from ..domain.record import IncidentRecord, grouping_reasons
-from ..domain.responders import ResponderRequest
-from ..domain.texts.missing_data import missing_data
-from ..domain.texts.model_texts import disagreement_text, headline_text, opinion_text
-from ..domain.texts.titles import diagnosis_title
-from ..store import EndpointReport, Unit
-from ..store.model_opinions import readable_opinions
-from ..store.responders import requests_of
-from ..store.search.finding import LONGEST_SEARCH
-from ..views.limited import diagnosis_within, events_within, record_within
-from ..views.model.opinion import OpinionView
-from ..views.model.progress import investigations_at
-from .operators import NO_INCIDENT
-from .problems import Problem, Refused
-from .services import ApiServices
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import IncidentId, RunId, utc_now
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.diagnosis.labels import CauseLabel
+from incident_commander.core.event import Event
+from incident_commander.core.incident import Incident, IncidentStatus
+from incident_commander.core.llm.investigation import ModelInvestigation
+from incident_commander.core.llm.opinion import ModelOpinion
+from incident_commander.core.oncall.responders import ResponderRequest
+from incident_commander.core.privacy.concealment import conceal
+from incident_commander.core.record import IncidentRecord, grouping_reasons
+from incident_commander.core.store import EndpointReport, Unit
+from incident_commander.core.store.repositories.model_opinions import readable_opinions
+from incident_commander.core.store.responders import requests_of
+from incident_commander.core.store.search.finding import LONGEST_SEARCH
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.model_texts import disagreement_text, headline_text, opinion_text
+from incident_commander.core.texts.titles import diagnosis_title
+from incident_commander.fixes.consensus.certificate_file import CertificateFile
+from incident_commander.web.views.limited import diagnosis_within, events_within, record_within
+from incident_commander.web.views.model.opinion import OpinionView
+from incident_commander.web.views.model.progress import investigations_at
+
+from ..operators import NO_INCIDENT
+from ..problems import Problem, Refused
+from ..services import ApiServices
 
 M = TypeVar("M", bound=BaseModel)
 

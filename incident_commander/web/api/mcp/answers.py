@@ -1,20 +1,20 @@
 """Defines the incident data that the MCP tools return, which is computed from the incident's ledger."""
 
-from ...agents.plan_reason import plan_reason
-from ...domain.base import Value
-from ...domain.findings import Anomaly, Defect, Diagnosis, Prediction
-from ...domain.incident import Incident
-from ...domain.model_investigation import Conclusion, SuggestedCause
-from ...domain.record import IncidentRecord
-from ...domain.telemetry import Gap
-from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import changed_text, place_text
-from ...domain.texts.missing_data import missing_data
-from ...domain.texts.model_texts import disagreement_text, headline_text
-from ...domain.texts.titles import diagnosis_quotations, diagnosis_title
-from ...views.model.opinion import OpinionView
-from ...views.reports.figure import Figure
-from ...views.reports.peaks import stored_postmortem
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import Anomaly, Defect, Diagnosis, Prediction
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.investigation import Conclusion, SuggestedCause
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Gap
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import changed_text, place_text
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.model_texts import disagreement_text, headline_text
+from incident_commander.core.texts.titles import diagnosis_quotations, diagnosis_title
+from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.web.views.model.opinion import OpinionView
+from incident_commander.web.views.reports.figure import Figure
+from incident_commander.web.views.reports.peaks import stored_postmortem
 
 _NOTES = 20
 

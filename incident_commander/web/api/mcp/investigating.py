@@ -12,27 +12,28 @@ from mcp.server.mcpserver import Context
 from mcp.server.mcpserver.exceptions import ToolError
 from pydantic import BaseModel, JsonValue
 
-from ...access.rules import Rule
-from ...agents.case import Case
-from ...domain.base import IncidentId, JsonObject
-from ...domain.reasoning import Asked
-from ...domain.settings import Settings
-from ...reasoning.investigation import tools as own
-from ...reasoning.investigation.aws.lookups import LookupLog
-from ...reasoning.investigation.aws.tools import AwsCall, CloudWatchQuery
-from ...reasoning.investigation.citations import Section, Shown
-from ...reasoning.investigation.conversation import TOOL_SECONDS
-from ...reasoning.investigation.overview import Overview
-from ...reasoning.investigation.query_tool import Query
-from ...reasoning.investigation.runbooks.search import Search
-from ...reasoning.investigation.sizing import MOST_OPENING_BYTES, MOST_RESULT_BYTES
-from ...reasoning.investigation.source_queries import QueryBudget
-from ...reasoning.investigation.team_knowledge import Knowledge, TeamKnowledge
-from ...reasoning.investigation.telemetry_tools import READERS
-from ...reasoning.masking import Masks
-from ...response.aws_lookups import keep_lookup
-from ...response.incident_tools import case_overview, tools_for
-from ...response.people.assistance import Assistance
+from incident_commander.core.access.rules import Rule
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.llm.requests import Asked
+from incident_commander.core.settings import Settings
+from incident_commander.fixes.agents.case import Case
+from incident_commander.incidents.model.aws_lookups import keep_lookup
+from incident_commander.incidents.model.tools import case_overview, tools_for
+from incident_commander.incidents.people.assistance import Assistance
+from incident_commander.llm.investigation import tools as own
+from incident_commander.llm.investigation.briefing.overview import Overview
+from incident_commander.llm.investigation.citations import Section, Shown
+from incident_commander.llm.investigation.conversation import TOOL_SECONDS
+from incident_commander.llm.investigation.query_tool import Query
+from incident_commander.llm.investigation.runbooks.search import Search
+from incident_commander.llm.investigation.sizing import MOST_OPENING_BYTES, MOST_RESULT_BYTES
+from incident_commander.llm.investigation.source_queries import QueryBudget
+from incident_commander.llm.investigation.team_knowledge import Knowledge, TeamKnowledge
+from incident_commander.llm.investigation.telemetry_tools import READERS
+from incident_commander.llm.masking import Masks
+from incident_commander.platforms.aws.tools.lookups import LookupLog
+from incident_commander.platforms.aws.tools.tools import AwsCall, CloudWatchQuery
+
 from .tools import Id, Tools
 
 FRESH_SECONDS = 120

@@ -11,10 +11,11 @@ from fastapi.responses import JSONResponse
 from fastapi.routing import APIRoute
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from ...access import TooManyAttempts, Unauthenticated
-from ...access.rights import Forbidden
-from ...response.people.assistance import Assistance
-from ...response.people.permission import Permission
+from incident_commander.core.access import TooManyAttempts, Unauthenticated
+from incident_commander.core.access.rights import Forbidden
+from incident_commander.incidents.people.assistance import Assistance
+from incident_commander.incidents.people.permission import Permission
+
 from ..problems import Refused
 
 PATH = "/api/mcp"

@@ -8,9 +8,10 @@ from mcp.server.transport_security import TransportSecuritySettings
 from mcp.types import ToolAnnotations
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from ...domain.release import RELEASE
-from ...response.people.assistance import Assistance
-from ...response.people.permission import Permission
+from incident_commander.core.release import RELEASE
+from incident_commander.incidents.people.assistance import Assistance
+from incident_commander.incidents.people.permission import Permission
+
 from .investigating import Investigating
 from .tools import Tools
 

@@ -13,28 +13,29 @@ from mcp.server.mcpserver.exceptions import ToolError
 from pydantic import Field
 from starlette.requests import Request
 
-from ...access import Operator, Unauthenticated
-from ...access.form_fields import Name, Reason
-from ...access.identity import client_of
-from ...access.rights import Forbidden
-from ...access.rules import Rule, rules
-from ...actions.catalogue import OutOfBounds, load_catalogue
-from ...domain.base import IncidentId, JsonObject, ServiceName
-from ...domain.concealment import conceal
-from ...domain.findings import Diagnosis
-from ...domain.incident import IncidentStatus
-from ...domain.log_access import limit_logs_to
-from ...domain.plan import ActionName, Argument
-from ...response.people.assistance import Assistance
-from ...response.people.permission import Fields, Permission
-from ...response.stage_context import load_record
-from ...store import UnknownIncident
-from ...store.manual_changes import NotPossible
-from ...store.model_opinions import readable_opinions
-from ...store.search.finding import LONGEST_SEARCH
-from ...views.limited import diagnosis_within, record_within
-from ...views.reports.postmortems import load_with_figure
-from ..incidents import ID_PATTERN, MAX_OFFSET, MAX_PAGE, SEARCH, IncidentPage
+from incident_commander.core.access import Operator, Unauthenticated
+from incident_commander.core.access.form_fields import Name, Reason
+from incident_commander.core.access.identity import client_of
+from incident_commander.core.access.rights import Forbidden
+from incident_commander.core.access.rules import Rule, rules
+from incident_commander.core.base import IncidentId, JsonObject, ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.fixes.plan import ActionName, Argument
+from incident_commander.core.incident import IncidentStatus
+from incident_commander.core.privacy.concealment import conceal
+from incident_commander.core.privacy.log_access import limit_logs_to
+from incident_commander.core.store import UnknownIncident
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.store.repositories.model_opinions import readable_opinions
+from incident_commander.core.store.search.finding import LONGEST_SEARCH
+from incident_commander.fixes.catalogue import OutOfBounds, load_catalogue
+from incident_commander.incidents.people.assistance import Assistance
+from incident_commander.incidents.people.permission import Fields, Permission
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.web.views.limited import diagnosis_within, record_within
+from incident_commander.web.views.reports.postmortems import load_with_figure
+
+from ..incidents.routes import ID_PATTERN, MAX_OFFSET, MAX_PAGE, SEARCH, IncidentPage
 from .answers import Explanation, Findings, explanation_of
 
 Id = Annotated[IncidentId, Field(pattern=ID_PATTERN, description="An id from list_incidents")]

@@ -5,13 +5,26 @@ from typing import Annotated
 
 from fastapi import APIRouter, Path, Query, Request
 
-from ...access import Operator, Unauthenticated
-from ...paging.on_call.absences.decisions import Decision
-from ...paging.on_call.absences.requests import AbsenceAsked, Actor, AlreadyCovered, CoverAsked, UnknownAbsence
-from ...paging.on_call.overrides import BadOverride
-from ...views.on_call.absences import MAX_LISTED, AbsenceList, AbsenceOverview, absence_list, decided_overview
-from ...views.operations import Operations
-from ..body import body_of, read_as
+from incident_commander.core.access import Operator, Unauthenticated
+from incident_commander.oncall.duty.absences.decisions import Decision
+from incident_commander.oncall.duty.absences.requests import (
+    AbsenceAsked,
+    Actor,
+    AlreadyCovered,
+    CoverAsked,
+    UnknownAbsence,
+)
+from incident_commander.oncall.duty.overrides import BadOverride
+from incident_commander.web.views.on_call.absences import (
+    MAX_LISTED,
+    AbsenceList,
+    AbsenceOverview,
+    absence_list,
+    decided_overview,
+)
+from incident_commander.web.views.operations import Operations
+
+from ..alerts.body import body_of, read_as
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
 

@@ -2,8 +2,8 @@
 
 from fastapi import Response
 
-from ...domain.base import Value
-from ...paging.on_call.threads import computed
+from incident_commander.core.base import Value
+from incident_commander.oncall.duty.threads import computed
 
 
 async def answer(value: Value, *, for_viewer: bool = False) -> Response:

@@ -7,14 +7,15 @@ from typing import Annotated
 from fastapi import APIRouter, Query
 from fastapi.responses import HTMLResponse
 
-from ...paging.links import COVER_PATH, BadLink
-from ...paging.on_call.absences.requests import Actor, AlreadyCovered, CoverAsked, UnknownAbsence
-from ...paging.on_call.changes import Unconfirmed
-from ...paging.on_call.overrides import BadOverride
-from ...views.card.cover import confirmation_page, cover_page, key_of
-from ...views.card.html import refusal_page
-from ...views.on_call.absences import absence_overview
-from ...views.operations import Operations
+from incident_commander.oncall.duty.absences.requests import Actor, AlreadyCovered, CoverAsked, UnknownAbsence
+from incident_commander.oncall.duty.changes import Unconfirmed
+from incident_commander.oncall.duty.overrides import BadOverride
+from incident_commander.oncall.links import COVER_PATH, BadLink
+from incident_commander.web.views.card.cover import confirmation_page, cover_page, key_of
+from incident_commander.web.views.card.html import refusal_page
+from incident_commander.web.views.on_call.absences import absence_overview
+from incident_commander.web.views.operations import Operations
+
 from ..cards import card_response
 from .absences import AbsenceId
 

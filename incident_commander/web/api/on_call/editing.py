@@ -7,12 +7,21 @@ from functools import partial
 from fastapi import APIRouter, Request, Response
 from pydantic import Field
 
-from ...domain.base import JsonObject, Value
-from ...onboarding.routes_editor import Outdated, Preview, ReadOnly, Routes, RoutesEditor, Unconfirmed, imported
-from ...paging.on_call.threads import computed
-from ...paging.routes.documents import without_urls
-from ...paging.routes.routing_file import RoutingError
-from ..body import M, body_of, read_as
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.oncall.duty.threads import computed
+from incident_commander.oncall.routes.documents import without_urls
+from incident_commander.oncall.routes.editor import (
+    Outdated,
+    Preview,
+    ReadOnly,
+    Routes,
+    RoutesEditor,
+    Unconfirmed,
+    imported,
+)
+from incident_commander.oncall.routes.routing_file import RoutingError
+
+from ..alerts.body import M, body_of, read_as
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
 from .answers import answer

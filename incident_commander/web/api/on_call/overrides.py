@@ -4,8 +4,15 @@ from typing import Annotated
 
 from fastapi import APIRouter, Path, Request
 
-from ...paging.on_call.overrides import BadOverride, OverrideAsked, OverrideChanged, Overrides, UnknownOverride
-from ..body import body_of, read_as
+from incident_commander.oncall.duty.overrides import (
+    BadOverride,
+    OverrideAsked,
+    OverrideChanged,
+    Overrides,
+    UnknownOverride,
+)
+
+from ..alerts.body import body_of, read_as
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
 

@@ -5,13 +5,14 @@ from typing import Annotated
 
 from fastapi import APIRouter, Query, Response
 
-from ...domain.base import utc_now
-from ...paging.on_call.subscriptions import opens, reset_subscriptions
-from ...paging.on_call.threads import computed
-from ...paging.service import Notifications
-from ...store import Database
-from ...views.on_call.export import calendar_of
-from ...views.on_call.overview import MAX_LISTED, SUBSCRIPTION_PATH, OnCallOverview, overview
+from incident_commander.core.base import utc_now
+from incident_commander.core.store import Database
+from incident_commander.oncall.duty.subscriptions import opens, reset_subscriptions
+from incident_commander.oncall.duty.threads import computed
+from incident_commander.oncall.service import Notifications
+from incident_commander.web.views.on_call.export import calendar_of
+from incident_commander.web.views.on_call.overview import MAX_LISTED, SUBSCRIPTION_PATH, OnCallOverview, overview
+
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
 from .answers import answer

@@ -9,15 +9,16 @@ from fastapi import APIRouter, Path, Query, Request
 from fastapi.responses import JSONResponse
 from pydantic import JsonValue
 
-from ...domain.alert import Alert, Severity
-from ...domain.base import Fingerprint, JsonObject
-from ...ingest import BadAlert
-from ...ingest.fields import as_text, read_object
-from ...ingest.opsgenie.actions import IdentifierType, OwnAlerts, id_of
-from ...ingest.opsgenie.alerts import ALIAS, fields_of, read_alert, tiny_id
-from ...store import StoredAlert
-from ..alert_requests import any_body, read_alerts, report_failed
-from ..body import read_json
+from incident_commander.alerts import BadAlert
+from incident_commander.alerts.opsgenie.actions import IdentifierType, OwnAlerts, id_of
+from incident_commander.alerts.opsgenie.alerts import ALIAS, fields_of, read_alert, tiny_id
+from incident_commander.alerts.parsing.fields import as_text, read_object
+from incident_commander.core.alert import Alert, Severity
+from incident_commander.core.base import Fingerprint, JsonObject
+from incident_commander.core.store import StoredAlert
+
+from ..alerts.body import read_json
+from ..alerts.requests import any_body, read_alerts, report_failed
 from ..problems import Refused
 from ..services import ApiServices
 from .protocol import RESPONSES, OpsgenieAnswer, answered, key_of, key_team_of, not_served, unescaped

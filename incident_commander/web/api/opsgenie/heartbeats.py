@@ -6,12 +6,13 @@ from fastapi import APIRouter, Path, Request
 from fastapi.responses import JSONResponse
 from pydantic import JsonValue
 
-from ...domain.base import JsonObject
-from ...ingest.fields import as_text, read_object
-from ...ingest.opsgenie.definitions import Definition, definition_of
-from ...ingest.opsgenie.heartbeats import OwnHeartbeats
-from ...store import Heartbeat
-from ..body import body_of, read_json
+from incident_commander.alerts.opsgenie.definitions import Definition, definition_of
+from incident_commander.alerts.opsgenie.heartbeats import OwnHeartbeats
+from incident_commander.alerts.parsing.fields import as_text, read_object
+from incident_commander.core.base import JsonObject
+from incident_commander.core.store import Heartbeat
+
+from ..alerts.body import body_of, read_json
 from ..problems import Refused
 from ..services import ApiServices
 from .protocol import RESPONSES, OpsgenieAnswer, answered, key_of, not_served, unescaped

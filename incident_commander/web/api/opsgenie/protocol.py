@@ -9,9 +9,10 @@ from fastapi.responses import JSONResponse
 from pydantic import BaseModel, JsonValue
 from starlette.types import Scope
 
-from ...access.senders import api_key
-from ...domain.base import Digest, JsonObject
-from ...ingest import integration
+from incident_commander.alerts import integration
+from incident_commander.core.access.senders import api_key
+from incident_commander.core.base import Digest, JsonObject
+
 from ..guards.gate import KEY_NAME
 from ..problems import Problem, Refused
 

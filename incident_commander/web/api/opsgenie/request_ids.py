@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import NamedTuple
 
-from ...domain.base import Fingerprint
+from incident_commander.core.base import Fingerprint
 
 ACTIONS = {
     "create": ("Create", "Created alert"),

@@ -7,8 +7,9 @@ from typing import Literal
 
 from fastapi import Response
 
-from ...views.reports.figure import Figure
-from ...views.reports.pdf import TooLong, markdown_as_pdf
+from incident_commander.web.views.reports.figure import Figure
+from incident_commander.web.views.reports.pdf import TooLong, markdown_as_pdf
+
 from ..problems import Refused
 
 FileFormat = Literal["md", "pdf"]

@@ -4,10 +4,11 @@ from typing import Annotated
 
 from fastapi import APIRouter, Query, Request, Response
 
-from ...response.people.requests import PostmortemAsked
-from ...store.manual_changes import NotPossible
-from ...views.reports.executive import ExecutiveReport, edit_executive_report, executive_report
-from ..body import body_of, read_as
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.incidents.people.requests import PostmortemAsked
+from incident_commander.web.views.reports.executive import ExecutiveReport, edit_executive_report, executive_report
+
+from ..alerts.body import body_of, read_as
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
 from ..results import WindowQuery, period

@@ -5,19 +5,20 @@ from typing import Annotated
 from fastapi import APIRouter, Query, Request, Response
 from pydantic import BaseModel
 
-from ...domain.base import IncidentId
-from ...response.people.edits import publish_postmortem
-from ...response.people.requests import PostmortemAsked
-from ...response.people.versions import Version
-from ...response.stage_context import load_record
-from ...store import Database
-from ...views.limited import record_within
-from ...views.reports.postmortems import Audience, load_with_figure, pins_of, postmortem_of
-from ...views.reports.status.file import StatusFile
-from ..body import body_of, read_as
-from ..incidents import IncidentKey
+from incident_commander.core.base import IncidentId
+from incident_commander.core.store import Database
+from incident_commander.incidents.people.edits import publish_postmortem
+from incident_commander.incidents.people.requests import PostmortemAsked
+from incident_commander.incidents.people.versions import Version
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.web.views.limited import record_within
+from incident_commander.web.views.reports.postmortems import Audience, load_with_figure, pins_of, postmortem_of
+from incident_commander.web.views.reports.status.file import StatusFile
+
+from ..alerts.body import body_of, read_as
+from ..incidents.people import REFUSALS
+from ..incidents.routes import IncidentKey
 from ..operators import Acting
-from ..people import REFUSALS
 from .downloads import FILES, FileFormat, download
 
 

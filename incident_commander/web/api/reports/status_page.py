@@ -11,10 +11,11 @@ from fastapi import APIRouter, HTTPException, Path, Response
 from fastapi.responses import RedirectResponse
 from sqlalchemy.exc import SQLAlchemyError
 
-from ...store import Database, DatabaseClosed
-from ...views.reports.status.file import StatusFile
-from ...views.reports.status.history import read_status
-from ...views.reports.status.site import INDEX, site
+from incident_commander.core.store import Database, DatabaseClosed
+from incident_commander.web.views.reports.status.file import StatusFile
+from incident_commander.web.views.reports.status.history import read_status
+from incident_commander.web.views.reports.status.site import INDEX, site
+
 from ..problems import Problem
 
 FRESH_SECONDS = 10

@@ -3,7 +3,8 @@
 import reflex as rx
 from reflex.event import EventHandler, passthrough_event_spec
 
-from ...paging.personal.service import LONGEST_NAME
+from incident_commander.oncall.personal.service import LONGEST_NAME
+
 from ..components.dialogs import opener
 from ..components.operator import checkbox, field, form_dialog, hidden
 from ..components.panels import empty, muted, panel, rows

@@ -4,12 +4,13 @@ from collections.abc import Awaitable, Callable
 
 import reflex as rx
 
-from ...domain.base import Value
-from ...paging.channels import BadChannel
-from ...paging.channels.web_push import Subscription
-from ...paging.personal.service import PersonalChannels
-from ...paging.personal.stored import Address
-from ...views.operations import Operations
+from incident_commander.core.base import Value
+from incident_commander.oncall.channels import BadChannel
+from incident_commander.oncall.channels.web_push import Subscription
+from incident_commander.oncall.personal.service import PersonalChannels
+from incident_commander.oncall.personal.stored import Address
+from incident_commander.web.views.operations import Operations
+
 from ..operator import CALLER, TOAST, OperatorState, act, answers_in
 from ..services import NotRunning, running
 

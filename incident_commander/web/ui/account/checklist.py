@@ -2,8 +2,9 @@
 
 import reflex as rx
 
-from ...access.overview import ACCOUNT_PATH
-from ...views.readiness import Readiness, readiness_of
+from incident_commander.core.access.overview import ACCOUNT_PATH
+from incident_commander.web.views.setup.readiness import Readiness, readiness_of
+
 from ..components.browser import StaySignedIn
 from ..components.icons import icon
 from ..components.panels import muted

@@ -2,11 +2,12 @@
 
 import reflex as rx
 
-from ...access import passwords
-from ...access.accounts import LONGEST_TOKEN_DAYS
-from ...access.overview import ACCOUNT_PATH, CHECKLIST_PATH, CHECKLIST_TAB, Person
-from ...access.rights import RIGHTS
-from ...paging.personal.losses import AccountChange
+from incident_commander.core.access import passwords
+from incident_commander.core.access.accounts import LONGEST_TOKEN_DAYS
+from incident_commander.core.access.overview import ACCOUNT_PATH, CHECKLIST_PATH, CHECKLIST_TAB, Person
+from incident_commander.core.access.rights import RIGHTS
+from incident_commander.oncall.personal.losses import AccountChange
+
 from ..components.badges import chip
 from ..components.browser import Arrival
 from ..components.chrome import page

@@ -5,12 +5,13 @@ from urllib.parse import urlencode
 import reflex as rx
 import segno
 
-from ...access.bind import is_loopback
-from ...access.origins import host_name
-from ...access.overview import CHECKLIST_TAB, account_url
-from ...access.phone_codes import CODE_LIFE, create_code
-from ...views.alerts import day_and_time
-from ...views.operations import Operations
+from incident_commander.core.access.bind import is_loopback
+from incident_commander.core.access.origins import host_name
+from incident_commander.core.access.overview import CHECKLIST_TAB, account_url
+from incident_commander.core.access.phone_codes import CODE_LIFE, create_code
+from incident_commander.web.views.incident.alerts import day_and_time
+from incident_commander.web.views.operations import Operations
+
 from ..components.operator import outcome
 from ..components.panels import event_button, muted, panel
 from ..operator import CALLER, OperatorState, act, for_viewer

@@ -6,14 +6,22 @@ from datetime import tzinfo
 import reflex as rx
 from pydantic import TypeAdapter
 
-from ...access.accounts import Accounts, BadAccount
-from ...access.overview import OwnCredential, Person, account_url, limit_warning, own_credentials, people
-from ...access.rights import RIGHTS
-from ...domain.base import Value
-from ...domain.texts.reader_zone import local_time, reading_in
-from ...paging.on_call.subscriptions import revocation_reminder
-from ...paging.personal.losses import AccountChange, ChannelLoss, channel_loss
-from ...views.operations import Operations
+from incident_commander.core.access.accounts import Accounts, BadAccount
+from incident_commander.core.access.overview import (
+    OwnCredential,
+    Person,
+    account_url,
+    limit_warning,
+    own_credentials,
+    people,
+)
+from incident_commander.core.access.rights import RIGHTS
+from incident_commander.core.base import Value
+from incident_commander.core.texts.reader_zone import local_time, reading_in
+from incident_commander.oncall.duty.subscriptions import revocation_reminder
+from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, channel_loss
+from incident_commander.web.views.operations import Operations
+
 from ..operator import CALLER, TOAST, OperatorState, act, answers_in, zone_of
 from ..services import access, running
 

@@ -2,8 +2,8 @@
 
 import reflex as rx
 
-from ...views.charts import Tick
-from ...views.trend_plots import Bar, BarPlot
+from incident_commander.web.views.charts import Tick
+from incident_commander.web.views.trend_plots import Bar, BarPlot
 
 
 def bar_plots(plots: tuple[BarPlot, ...]) -> rx.Component:

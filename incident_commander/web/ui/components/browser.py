@@ -3,7 +3,7 @@
 import reflex as rx
 from reflex.event import no_args_event_spec
 
-from ...views.pages.attention import News
+from incident_commander.web.views.pages.attention import News
 
 
 class _InBrowser(rx.Component):

@@ -6,7 +6,7 @@ A table with the same figures appears below the chart. Screen readers also get a
 
 import reflex as rx
 
-from ...views.charts import (
+from incident_commander.web.views.charts import (
     HEIGHT,
     TOLERANCE,
     WIDTH,
@@ -21,7 +21,8 @@ from ...views.charts import (
     time_ticks,
     value_ticks,
 )
-from ...views.sparklines import Sparkline
+from incident_commander.web.views.incident.sparklines import Sparkline
+
 from .panels import table
 
 __all__ = [

@@ -2,8 +2,9 @@
 
 import reflex as rx
 
-from ...domain.health import ON_CALL_PATH
-from ...domain.texts.reader_zone import CURRENT_NAMES
+from incident_commander.core.health import ON_CALL_PATH
+from incident_commander.core.texts.reader_zone import CURRENT_NAMES
+
 from ..hosting.links import asset_url
 from ..operator import OperatorState
 from ..ops import controls

@@ -4,8 +4,9 @@ from collections.abc import Sequence
 
 import reflex as rx
 
-from ...views.decision import ActionView, CheckRow, PlanRow
-from ...views.findings import GapRow, PredictionRow
+from incident_commander.web.views.incident.decision import ActionView, CheckRow, PlanRow
+from incident_commander.web.views.incident.findings import GapRow, PredictionRow
+
 from .badges import chip, provenance
 from .panels import empty, expandable, fact, line, muted, rows
 

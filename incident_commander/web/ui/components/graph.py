@@ -2,7 +2,7 @@
 
 import reflex as rx
 
-from ...views.pages.topology import Node, TopologyView
+from incident_commander.web.views.pages.topology import Node, TopologyView
 
 
 def service_graph(graph: TopologyView) -> rx.Component:

@@ -4,7 +4,8 @@ from collections.abc import Sequence
 
 import reflex as rx
 
-from ...domain.health import STATE_NAMES, UNPROVEN_NAMES, HealthRow
+from incident_commander.core.health import STATE_NAMES, UNPROVEN_NAMES, HealthRow
+
 from .panels import rows
 
 

@@ -2,7 +2,8 @@
 
 import reflex as rx
 
-from ...views.insights import AnsweredBy, InsightRow, SourceRow
+from incident_commander.web.views.incident.insights import AnsweredBy, InsightRow, SourceRow
+
 from .badges import provenance
 from .panels import empty, muted, rows
 

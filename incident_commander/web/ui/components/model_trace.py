@@ -4,8 +4,9 @@ from datetime import UTC
 
 import reflex as rx
 
-from ...views.model.suggestions import CitedLine, SuggestionRow
-from ...views.model.trace import ExaminedRow, StepRow, TraceRow
+from incident_commander.web.views.model.suggestions import CitedLine, SuggestionRow
+from incident_commander.web.views.model.trace import ExaminedRow, StepRow, TraceRow
+
 from ..operator import OperatorState
 from .badges import chip, provenance
 from .panels import empty, expandable, line, muted, panel, rows

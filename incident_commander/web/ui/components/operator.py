@@ -5,8 +5,9 @@ from collections.abc import Iterable
 import reflex as rx
 from reflex.event import EventHandler
 
-from ...access.overview import ACCOUNT_PATH
-from ...access.rights import Right, lowest_role
+from incident_commander.core.access.overview import ACCOUNT_PATH
+from incident_commander.core.access.rights import Right, lowest_role
+
 from ..operator import REFUSED, OperatorState
 from .browser import SignIn, SignOut
 from .dialogs import dialog, opener

@@ -2,8 +2,9 @@
 
 import reflex as rx
 
-from ...views.charts import Tick
-from ...views.reports.figure import Bar, Figure, Lane
+from incident_commander.web.views.charts import Tick
+from incident_commander.web.views.reports.figure import Bar, Figure, Lane
+
 from .charts import plot
 
 

@@ -2,7 +2,7 @@
 
 import reflex as rx
 
-from ...views.timeline import TimelineRow
+from incident_commander.web.views.incident.timeline import TimelineRow
 
 
 def event(row: TimelineRow) -> rx.Component:

@@ -5,7 +5,7 @@ import reflex as rx
 from ..account.channels_state import ChannelsState
 from ..operator import TOAST, OperatorState
 from ..ops.bulk.state import BulkState
-from ..ops.people_state import PeopleState
+from ..ops.incident.people_state import PeopleState
 from ..ops.state import LiveState
 from .browser import Confirmation, DeviceCheck, Shell
 from .panels import event_button

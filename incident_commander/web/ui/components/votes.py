@@ -4,8 +4,9 @@ from collections.abc import Sequence
 
 import reflex as rx
 
-from ...views.decision import QuorumView, RejectionRow, VoteRow
-from ...views.rounds import RoundView
+from incident_commander.web.views.incident.decision import QuorumView, RejectionRow, VoteRow
+from incident_commander.web.views.incident.rounds import RoundView
+
 from .badges import chip
 from .panels import empty, line, muted, panel, rows
 

@@ -2,10 +2,11 @@
 
 import reflex as rx
 
-from ...domain.ballot import AgentName
-from ...views.board import AgentRow
-from ...views.dashboard.cards import AgentCard, IncidentLink
-from ...views.pages.address import INCIDENTS
+from incident_commander.core.fixes.ballot import AgentName
+from incident_commander.web.views.board import AgentRow
+from incident_commander.web.views.dashboard.cards import AgentCard, IncidentLink
+from incident_commander.web.views.pages.address import INCIDENTS
+
 from ..components.badges import chip
 from ..components.icons import icon
 from ..components.panels import muted, panel, rows, scrollable, table

@@ -2,9 +2,10 @@
 
 import reflex as rx
 
-from ...domain.health import ON_CALL_PATH
-from ...views.pages.address import PATHS
-from ...views.pages.risks import RISKS_TAB
+from incident_commander.core.health import ON_CALL_PATH
+from incident_commander.web.views.pages.address import PATHS
+from incident_commander.web.views.pages.risks import RISKS_TAB
+
 from ..components.icons import icon
 from ..ops.state import LiveState
 

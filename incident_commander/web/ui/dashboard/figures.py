@@ -2,8 +2,9 @@
 
 import reflex as rx
 
-from ...views.dashboard.key_figures import DAYS, WINDOW, KeyFigure
-from ...views.pages.address import PATHS
+from incident_commander.web.views.dashboard.key_figures import DAYS, WINDOW, KeyFigure
+from incident_commander.web.views.pages.address import PATHS
+
 from ..ops.state import LiveState
 from ..reflex_internals import by_row
 

@@ -2,7 +2,8 @@
 
 import reflex as rx
 
-from ...views.pages.address import PATHS
+from incident_commander.web.views.pages.address import PATHS
+
 from ..components.browser import WallSwitch
 from ..components.icons import icon
 from ..ops.declaring import declare_button

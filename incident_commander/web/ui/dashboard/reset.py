@@ -2,12 +2,13 @@
 
 import reflex as rx
 
-from ...access import reason_of
-from ...domain.ballot import VOTERS
-from ...domain.texts import wording as text
-from ...practice.reset import reset_agents
-from ...views.operations import Operations
-from ...views.operator import QuarantineRow
+from incident_commander.core.access import reason_of
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.core.texts import wording as text
+from incident_commander.demo.runs.reset import reset_agents
+from incident_commander.web.views.operations import Operations
+from incident_commander.web.views.operator import QuarantineRow
+
 from ..components.dialogs import dialog, opener
 from ..components.icons import icon
 from ..components.operator import control_form, for_operators, problem, reason, submit

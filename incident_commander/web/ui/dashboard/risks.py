@@ -3,14 +3,15 @@
 import reflex as rx
 from reflex.event import EventHandler
 
-from ...views.pages.risks import RiskRow, SourceRow
+from incident_commander.web.views.pages.risks import RiskRow, SourceRow
+
 from ..components.badges import chip
 from ..components.charts import plot
 from ..components.dialogs import dialog, opener
 from ..components.operator import SIGNED_IN, choice, control_form, hidden, may, problem, submit
 from ..components.panels import empty, event_button, expandable, muted, panel, rows
 from ..operator import TOAST
-from ..ops.people import filled
+from ..ops.incident.people import filled
 from ..ops.risks_state import RiskState
 from ..ops.state import LiveState
 from ..reflex_internals import by_row

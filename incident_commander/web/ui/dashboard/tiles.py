@@ -2,9 +2,10 @@
 
 import reflex as rx
 
-from ...views.dashboard.health import HealthGroup
-from ...views.dashboard.tiles import Tile
-from ...views.pages.address import PATHS
+from incident_commander.web.views.dashboard.health import HealthGroup
+from incident_commander.web.views.dashboard.tiles import Tile
+from incident_commander.web.views.pages.address import PATHS
+
 from ..components.badges import chip
 from ..components.icons import icon
 from ..components.panels import fact

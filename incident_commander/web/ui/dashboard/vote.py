@@ -2,7 +2,8 @@
 
 import reflex as rx
 
-from ...views.dashboard.vote import BallotCell
+from incident_commander.web.views.dashboard.vote import BallotCell
+
 from ..components.icons import icon
 from ..ops.state import LiveState
 from .agents import agent_name, incident_link

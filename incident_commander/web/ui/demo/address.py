@@ -5,7 +5,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from urllib.parse import urlencode
 
-from ...sandbox.assumptions import may_be_chosen
+from incident_commander.demo.simulator.assumptions import may_be_chosen
+
 from .assumptions import OWN_FIGURES, parse_figure, written
 
 CASE_LIMIT = 2**32

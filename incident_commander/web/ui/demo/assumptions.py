@@ -6,10 +6,10 @@ from collections.abc import Mapping, Sequence
 from decimal import Decimal
 from typing import Literal
 
-from ...domain.base import Value
-from ...domain.texts import wording as text
-from ...replay.recording import AssumedFigure
-from ...sandbox.assumptions import MOST_SECONDS, load_assumptions, may_be_chosen
+from incident_commander.core.base import Value
+from incident_commander.core.texts import wording as text
+from incident_commander.demo.replay.recording import AssumedFigure
+from incident_commander.demo.simulator.assumptions import MOST_SECONDS, load_assumptions, may_be_chosen
 
 Group = Literal["price", "human", "other"]
 

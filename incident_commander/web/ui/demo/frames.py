@@ -7,12 +7,13 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Literal
 
-from ...business.cost import cumulative_failed, cumulative_usd, reached
-from ...domain.base import Value
-from ...domain.practice import Course
-from ...domain.texts import wording as text
-from ...domain.times import TO_ACKNOWLEDGE, TO_DETECT, TO_HAND_OVER, TO_RECOVER, TO_RESOLVE
-from ...replay.recording import Recording
+from incident_commander.core.base import Value
+from incident_commander.core.practice import Course
+from incident_commander.core.texts import wording as text
+from incident_commander.core.times import TO_ACKNOWLEDGE, TO_DETECT, TO_HAND_OVER, TO_RECOVER, TO_RESOLVE
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.incidents.impact.cost import cumulative_failed, cumulative_usd, reached
+
 from .narration import Sentence, clock_text, human_side, length_seconds, our_side, since, start_of_run
 from .pace import Pace
 from .steps import steps
@@ -45,7 +46,7 @@ class Cell(Value):
 
 
 class Side(Value):
-    """The figures of one responder at one moment. `domain/times.py` defines the durations.
+    """The figures of one responder at one moment. `core/times.py` defines the durations.
 
     `status` says in a few words what the responder is doing.
     """

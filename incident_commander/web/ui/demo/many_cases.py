@@ -8,9 +8,17 @@ from statistics import median
 
 from pydantic import ValidationError
 
-from ...domain.base import Value
-from ...domain.texts import wording as text
-from ...replay.case_results import RESULTS_FILE, CaseEnding, CaseFigures, CaseResult, CaseResults, figures_of
+from incident_commander.core.base import Value
+from incident_commander.core.texts import wording as text
+from incident_commander.demo.replay.case_results import (
+    RESULTS_FILE,
+    CaseEnding,
+    CaseFigures,
+    CaseResult,
+    CaseResults,
+    figures_of,
+)
+
 from .assumptions import at_revenue, in_force, is_price, shipped_figures
 from .frames import Played
 from .view import label

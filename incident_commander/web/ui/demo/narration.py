@@ -7,16 +7,16 @@ shows them as text, never as markup.
 from datetime import datetime, timedelta
 from typing import Literal
 
-from ...agents.event_text import EventText, Tone, event_text
-from ...agents.event_text.words import prediction_words
-from ...domain.alert import Alert
-from ...domain.base import Value
-from ...domain.event import Event, EventKind
-from ...domain.practice import Courses
-from ...domain.record import IncidentRecord
-from ...domain.scores import Scores
-from ...domain.texts import wording as text
-from ...replay.recording import Recording
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.scores import Scores
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.practice import Courses
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.incidents.event_text import EventText, Tone, event_text
+from incident_commander.incidents.event_text.words import prediction_words
 
 _FINDINGS: tuple[EventKind, ...] = ("anomalies.detected", "diagnosis.made", "round.opened", "quorum.reached")
 """The kinds of event up to the vote that the timeline lists."""

@@ -2,7 +2,8 @@
 
 import reflex as rx
 
-from ...domain.times import MEANINGS
+from incident_commander.core.times import MEANINGS
+
 from ..components.badges import chip, provenance
 from ..components.panels import empty, folded_panel, muted, placeholder
 from .frames import ROWS, Cell

@@ -2,9 +2,10 @@
 
 from collections.abc import Mapping
 
-from ...domain.base import Value
-from ...domain.texts import wording as text
-from ...replay.recording import Recording
+from incident_commander.core.base import Value
+from incident_commander.core.texts import wording as text
+from incident_commander.demo.replay.recording import Recording
+
 from .assumptions import FAILED_PRICE, REQUEST_PRICES, REVENUE, as_shipped, in_force
 
 SIZES: dict[str, float | None] = {"Small": 2_500.0, "Mid-size": None, "Large": 250_000.0}

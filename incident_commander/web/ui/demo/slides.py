@@ -3,13 +3,14 @@
 import re
 from collections.abc import Mapping, Sequence
 
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import place_text
-from ...domain.texts.missing_data import missing_data
-from ...domain.texts.titles import capitalised_title, diagnosis_title
-from ...replay.recording import Recording
-from ...views.charts import HEIGHT, WIDTH
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import place_text
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.titles import capitalised_title, diagnosis_title
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.web.views.charts import HEIGHT, WIDTH
+
 from .assumptions import INCIDENTS, as_shipped, at_revenue, in_force, rows
 from .frames import ROWS, Played
 from .many_cases import many_cases

@@ -7,11 +7,12 @@ from urllib.parse import urlencode
 import reflex as rx
 from reflex.event import EventCallback
 
-from ...domain.base import Value
-from ...replay.recording import AssumedFigure, Recording, UnreadableRecording
-from ...sandbox import load_scenarios
-from ...sandbox.assumptions import may_be_chosen
-from ...views.local_times import with_local_times
+from incident_commander.core.base import Value
+from incident_commander.demo.replay.recording import AssumedFigure, Recording, UnreadableRecording
+from incident_commander.demo.simulator import load_scenarios
+from incident_commander.demo.simulator.assumptions import may_be_chosen
+from incident_commander.web.views.local_times import with_local_times
+
 from ..components.seed import SeedState, any_seed
 from ..following import Presence, ThrottledProgress
 from ..services import NotRunning, recordings

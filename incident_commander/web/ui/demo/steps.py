@@ -6,15 +6,16 @@ from datetime import datetime
 from itertools import groupby
 from typing import Literal
 
-from ...agents.event_text import EventText, Tone, event_text
-from ...domain.ballot import VOTERS, Tally
-from ...domain.base import Value
-from ...domain.event import Event
-from ...domain.findings import Diagnosis
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.titles import diagnosis_title
-from ...replay.recording import Recording
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.event import Event
+from incident_commander.core.fixes.ballot import VOTERS, Tally
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.titles import diagnosis_title
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.incidents.event_text import EventText, Tone, event_text
+
 from . import narration
 
 StepName = Literal["Alert", "Diagnose", "Vote", "Fix", "Verify"]

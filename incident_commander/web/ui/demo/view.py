@@ -3,13 +3,14 @@
 from datetime import datetime
 from typing import Literal
 
-from ...domain.base import Value
-from ...domain.plan import Action
-from ...domain.practice import TrueCause
-from ...domain.texts import wording as text
-from ...domain.texts.missing_data import missing_data
-from ...domain.texts.titles import diagnosis_title
-from ...replay.recording import Recording
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.practice import TrueCause
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.titles import diagnosis_title
+from incident_commander.demo.replay.recording import Recording
+
 from ..components.charts import ChartView, Series, Tone, draw
 from .frames import CourseName, Played
 from .narration import PredictionLine, Sentence, handover_mttr_seconds, predictions, since

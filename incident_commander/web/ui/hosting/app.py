@@ -10,7 +10,8 @@ from starlette.routing import Mount
 from starlette.staticfiles import StaticFiles
 from starlette.types import ASGIApp
 
-from ...domain.settings import Settings
+from incident_commander.core.settings import Settings
+
 from ..reflex_internals import allow_socket_origins, is_prod_mode, routes_of
 from .config import in_project
 from .pending import PendingPages

@@ -12,7 +12,8 @@ from collections.abc import Iterator, Mapping
 from importlib.metadata import version
 from pathlib import Path
 
-from ...domain.settings import PACKAGE, PROJECT
+from incident_commander.core.settings import PACKAGE, PROJECT
+
 from .cache import BuildFailed, locked
 from .children import run_child, watched_group
 from .node import node_environment

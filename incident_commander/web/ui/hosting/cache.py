@@ -6,7 +6,7 @@ import os
 from collections.abc import Iterator
 from pathlib import Path
 
-from ...domain.settings import Settings
+from incident_commander.core.settings import Settings
 
 
 class BuildFailed(Exception):

@@ -11,7 +11,8 @@ import reflex as rx
 from reflex.config import get_config
 from reflex.plugins import CommonContext, Plugin, PreCompileContext
 
-from ...domain.settings import PROJECT, Settings, read_valid_settings
+from incident_commander.core.settings import PROJECT, Settings, read_valid_settings
+
 from ..reflex_internals import EVENT_NAMESPACE, adapt_client, is_prod_mode
 from .cache import cache_folder
 from .node import node_environment

@@ -12,7 +12,8 @@ import threading
 import time
 from pathlib import Path
 
-from ...domain.settings import read_settings
+from incident_commander.core.settings import read_settings
+
 from .cache import BuildFailed, cache_folder, locked
 from .children import run_child
 

@@ -12,7 +12,8 @@ from starlette.responses import HTMLResponse
 from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
-from ...access.content_policy import content_policy
+from incident_commander.core.access.content_policy import content_policy
+
 from .build import BASE_PLACEHOLDER, built_pages
 from .cache import BuildFailed
 

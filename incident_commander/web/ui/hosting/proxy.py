@@ -11,8 +11,8 @@ from starlette.responses import PlainTextResponse
 from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
-from ...access.origins import Origins, how_to_admit
-from ...domain.settings import Settings
+from incident_commander.core.access.origins import Origins, how_to_admit
+from incident_commander.core.settings import Settings
 
 log = logging.getLogger(__name__)
 

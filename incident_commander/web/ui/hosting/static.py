@@ -15,7 +15,8 @@ from starlette.responses import Response
 from starlette.types import Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
-from ...access.content_policy import content_policy, script_hashes
+from incident_commander.core.access.content_policy import content_policy, script_hashes
+
 from .build import BASE_PLACEHOLDER
 
 

@@ -2,8 +2,9 @@
 
 import reflex as rx
 
-from ...domain.health import HealthRow
-from ...views.dashboard.health import health_summary
+from incident_commander.core.health import HealthRow
+from incident_commander.web.views.dashboard.health import health_summary
+
 from ..operator import CALLER, sentence
 from ..services import NotRunning, running
 

@@ -3,17 +3,18 @@
 from collections.abc import Sequence
 from datetime import datetime, time, timedelta
 
-from ...access import Operator
-from ...domain.absence import Absence
-from ...domain.base import Value
-from ...domain.texts.reader_zone import local
-from ...paging.on_call.absences.decisions import Situation
-from ...paging.on_call.absences.requests import Actor
-from ...paging.on_call.absences.shifts import AbsentShift, is_free, may_volunteer
-from ...paging.on_call.absences.stored import StoredAbsence
-from ...paging.schedules.wording import people_text
-from ...views.on_call.absences import AbsenceOverview, absence_overview
-from ...views.operations import Operations
+from incident_commander.core.access import Operator
+from incident_commander.core.base import Value
+from incident_commander.core.oncall.absence import Absence
+from incident_commander.core.texts.reader_zone import local
+from incident_commander.oncall.duty.absences.decisions import Situation
+from incident_commander.oncall.duty.absences.requests import Actor
+from incident_commander.oncall.duty.absences.shifts import AbsentShift, is_free, may_volunteer
+from incident_commander.oncall.duty.absences.stored import StoredAbsence
+from incident_commander.oncall.schedules.wording import people_text
+from incident_commander.web.views.on_call.absences import AbsenceOverview, absence_overview
+from incident_commander.web.views.operations import Operations
+
 from .times import shift_time
 
 MAX_LISTED = 25

@@ -4,11 +4,12 @@ from datetime import tzinfo
 
 import reflex as rx
 
-from ...domain.base import utc_now
-from ...domain.texts.reader_zone import reading_in, typed_time
-from ...paging.on_call.absences.requests import AbsenceAsked, Actor, CoverAsked
-from ...views.on_call.absences import decided_overview
-from ...views.operations import Operations
+from incident_commander.core.base import utc_now
+from incident_commander.core.texts.reader_zone import reading_in, typed_time
+from incident_commander.oncall.duty.absences.requests import AbsenceAsked, Actor, CoverAsked
+from incident_commander.web.views.on_call.absences import decided_overview
+from incident_commander.web.views.operations import Operations
+
 from ..operator import CALLER, act, answers_in, zone_of
 from .absence_rows import AbsenceRow, absence_row
 from .state import CONTROL, Form, OnCallState, apply_change, confirmed_warnings, shown_to

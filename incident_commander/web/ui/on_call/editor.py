@@ -3,8 +3,9 @@
 import reflex as rx
 from reflex.event import no_args_event_spec
 
-from ...domain.health import SETUP_PATH
-from ...views.on_call.forms.fields import FormField
+from incident_commander.core.health import SETUP_PATH
+from incident_commander.web.views.on_call.forms.fields import FormField
+
 from ..components.dialogs import opener
 from ..components.help import help_link
 from ..components.operator import control_form, for_operators, hidden, problem, submit

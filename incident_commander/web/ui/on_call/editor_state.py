@@ -6,18 +6,19 @@ from datetime import datetime
 
 import reflex as rx
 
-from ...access.overview import account_url, people
-from ...domain.base import Value
-from ...domain.texts.reader_zone import reading_in
-from ...onboarding.importing.service import Importer, Proposal
-from ...onboarding.routes_editor import Outdated, RoutesEditor
-from ...onboarding.routes_review import MAX_LISTED
-from ...onboarding.routes_review import Review as Effect
-from ...paging.on_call.threads import computed
-from ...views.on_call.forms import FORMS
-from ...views.on_call.forms.fields import Draft, FormField
-from ...views.on_call.imports import ReportView
-from ...views.operations import Operations
+from incident_commander.core.access.overview import account_url, people
+from incident_commander.core.base import Value
+from incident_commander.core.texts.reader_zone import reading_in
+from incident_commander.oncall.duty.threads import computed
+from incident_commander.oncall.importing.service import Importer, Proposal
+from incident_commander.oncall.routes.editor import Outdated, RoutesEditor
+from incident_commander.oncall.routes.review import MAX_LISTED
+from incident_commander.oncall.routes.review import Review as Effect
+from incident_commander.web.views.on_call.forms import FORMS
+from incident_commander.web.views.on_call.forms.fields import Draft, FormField
+from incident_commander.web.views.on_call.imports import ReportView
+from incident_commander.web.views.operations import Operations
+
 from ..operator import TOAST, act, zone_of
 from ..services import access, running
 from .route_rows import RouteRow, route_row

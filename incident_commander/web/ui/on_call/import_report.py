@@ -2,7 +2,8 @@
 
 import reflex as rx
 
-from ...views.on_call.imports import GroupRow, ReportView
+from incident_commander.web.views.on_call.imports import GroupRow, ReportView
+
 from ..components.panels import event_button, expandable, fact, first_rows, muted, rows
 from .import_state import ImportState
 

@@ -8,18 +8,19 @@ from zoneinfo import ZoneInfo
 import reflex as rx
 from reflex.event import EventSpec
 
-from ...domain.base import Fingerprint
-from ...domain.texts.reader_zone import reading_in
-from ...domain.texts.wording import counted
-from ...ingest.opsgenie.imported_heartbeats import resume_heartbeat
-from ...onboarding.importing.client import ImportFailed
-from ...onboarding.importing.model import Organisation
-from ...onboarding.importing.service import Importer, Proposal, read_organisation
-from ...onboarding.importing.sources.catalogue import SOURCES
-from ...onboarding.importing.sources.source import Progress
-from ...onboarding.routes_review import Review as Effect
-from ...views.on_call.imports import report_view, shortened
-from ...views.operations import Operations
+from incident_commander.alerts.opsgenie.imported_heartbeats import resume_heartbeat
+from incident_commander.core.base import Fingerprint
+from incident_commander.core.texts.reader_zone import reading_in
+from incident_commander.core.texts.wording import counted
+from incident_commander.oncall.importing.client import ImportFailed
+from incident_commander.oncall.importing.model import Organisation
+from incident_commander.oncall.importing.service import Importer, Proposal, read_organisation
+from incident_commander.oncall.importing.sources.catalogue import SOURCES
+from incident_commander.oncall.importing.sources.source import Progress
+from incident_commander.oncall.routes.review import Review as Effect
+from incident_commander.web.views.on_call.imports import report_view, shortened
+from incident_commander.web.views.operations import Operations
+
 from ..operator import TOAST, act, answers_in, zone_of
 from .editor_state import EDIT, ORGANISATION, Editing, EditorState, Review, editor_of, review_of
 from .state import Form, apply_change

@@ -2,10 +2,11 @@
 
 import reflex as rx
 
-from ...onboarding.importing.service import MAX_KEY_CHARACTERS
-from ...onboarding.importing.sources.catalogue import SOURCES
-from ...onboarding.importing.sources.source import Source
-from ...views.on_call.imports import HeartbeatRow
+from incident_commander.oncall.importing.service import MAX_KEY_CHARACTERS
+from incident_commander.oncall.importing.sources.catalogue import SOURCES
+from incident_commander.oncall.importing.sources.source import Source
+from incident_commander.web.views.on_call.imports import HeartbeatRow
+
 from ..components.dialogs import opener
 from ..components.operator import (
     checkbox,

@@ -4,29 +4,30 @@ from collections.abc import Mapping
 from datetime import datetime
 from urllib.parse import urlencode
 
-from ...access.rights import Rights
-from ...domain.base import Value, utc_now
-from ...domain.health import ON_CALL_PATH
-from ...domain.texts.reader_zone import local_time
-from ...paging.on_call.outlook import snapshot
-from ...paging.on_call.threads import computed
-from ...paging.phone_health import PhoneFailures
-from ...paging.replies.urls import incoming_texts_url
-from ...paging.routes.preview import escalations
-from ...paging.routes.reloading import RETURNED
-from ...paging.routes.routing import Routing
-from ...paging.routes.stored import can_undo, stored_revision
-from ...paging.routes.unconnected import ADVICE
-from ...paging.template_failures import add_late_refusals, template_failures
-from ...paging.tested_addresses import TestedAddresses, read_tested
-from ...views.local_times import local_text
-from ...views.on_call.addresses import address_rows, provider_rows
-from ...views.on_call.forms.backup import backup_offers
-from ...views.on_call.forms.start import START_FIELDS
-from ...views.on_call.imports import LastImportView, last_import_view
-from ...views.on_call.listing import Listing
-from ...views.on_call.overview import OnCallOverview, overview
-from ...views.operations import Operations
+from incident_commander.core.access.rights import Rights
+from incident_commander.core.base import Value, utc_now
+from incident_commander.core.health import ON_CALL_PATH
+from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.oncall.duty.outlook import snapshot
+from incident_commander.oncall.duty.threads import computed
+from incident_commander.oncall.phone_health import PhoneFailures
+from incident_commander.oncall.replies.urls import incoming_texts_url
+from incident_commander.oncall.routes.preview import escalations
+from incident_commander.oncall.routes.reloading import RETURNED
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.routes.stored import can_undo, stored_revision
+from incident_commander.oncall.routes.unconnected import ADVICE
+from incident_commander.oncall.template_failures import add_late_refusals, template_failures
+from incident_commander.oncall.tested_addresses import TestedAddresses, read_tested
+from incident_commander.web.views.local_times import local_text
+from incident_commander.web.views.on_call.addresses import address_rows, provider_rows
+from incident_commander.web.views.on_call.forms.backup import backup_offers
+from incident_commander.web.views.on_call.forms.start import START_FIELDS
+from incident_commander.web.views.on_call.imports import LastImportView, last_import_view
+from incident_commander.web.views.on_call.listing import Listing
+from incident_commander.web.views.on_call.overview import OnCallOverview, overview
+from incident_commander.web.views.operations import Operations
+
 from .route_rows import route_row
 from .rows import RecipientRow, card_of, recipient_row, team_row
 from .times import in_reader_zone, schedule_zones

@@ -16,9 +16,9 @@ from .editor import confirmation, edit_button, editor_dialog, first_setup, warni
 from .editor_state import UNDO
 from .escalation import escalation_tab
 from .importing import import_button, import_form, import_offer, last_import_panel, resume_dialog
+from .loading import TABS, ChangeRow
 from .people import people_tab
 from .providers import provider_dialogs, providers_panel, unconnected_warning
-from .reading import TABS, ChangeRow
 from .rows import EVERYBODY
 from .schedules import schedules_tab
 from .search import search_field, side_links

@@ -2,7 +2,8 @@
 
 import reflex as rx
 
-from ...views.on_call.addresses import AddressRow
+from incident_commander.web.views.on_call.addresses import AddressRow
+
 from ..components.dialogs import opener
 from ..components.operator import for_operators, hidden, may, outcome
 from ..components.panels import empty, muted, panel, rows

@@ -3,8 +3,9 @@
 import reflex as rx
 from reflex.event import EventHandler
 
-from ...paging.personal.providers import ENCRYPTIONS, MAX_FIELD_CHARACTERS
-from ...views.on_call.addresses import ProviderRow
+from incident_commander.oncall.personal.providers import ENCRYPTIONS, MAX_FIELD_CHARACTERS
+from incident_commander.web.views.on_call.addresses import ProviderRow
+
 from ..components.commands import command
 from ..components.dialogs import dialog, opener
 from ..components.operator import choice, control_form, field, form_dialog, hidden, problem, submit

@@ -5,12 +5,13 @@ from collections.abc import Awaitable, Callable
 import reflex as rx
 from pydantic import TypeAdapter
 
-from ...paging.channels.addresses import Method
-from ...paging.personal.connecting import connect, send_provider_test, template_names
-from ...paging.personal.providers import MailServer, Provider, TwilioSender
-from ...paging.personal.service import PersonalChannels
-from ...paging.routes.unconnected import some_people
-from ...views.operations import Operations
+from incident_commander.oncall.channels.addresses import Method
+from incident_commander.oncall.personal.connecting import connect, send_provider_test, template_names
+from incident_commander.oncall.personal.providers import MailServer, Provider, TwilioSender
+from incident_commander.oncall.personal.service import PersonalChannels
+from incident_commander.oncall.routes.unconnected import some_people
+from incident_commander.web.views.operations import Operations
+
 from ..operator import TOAST, act, answers_in
 from .state import Form, OnCallState
 

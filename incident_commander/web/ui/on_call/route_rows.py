@@ -1,9 +1,9 @@
 """Converts routes and their escalation steps to the text that the page shows."""
 
-from ...domain.base import Value
-from ...domain.texts import wording as text
-from ...paging.routes.preview import Escalation, EscalationStep
-from ...paging.schedules.wording import people_text
+from incident_commander.core.base import Value
+from incident_commander.core.texts import wording as text
+from incident_commander.oncall.routes.preview import Escalation, EscalationStep
+from incident_commander.oncall.schedules.wording import people_text
 
 MAX_OPEN_CHARACTERS = 45
 """The length up to which the conditions of a named route are not folded away. It is one line on a phone."""

@@ -7,14 +7,15 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
-from ...domain.base import Value
-from ...domain.texts.messages import some_of
-from ...domain.texts.reader_zone import local, reader_zone
-from ...paging.on_call.changes import ShiftChange
-from ...paging.schedules.model import Layer
-from ...paging.schedules.wording import people_text, period_text, turns_text
-from ...views.on_call.addresses import AddressRow
-from ...views.on_call.overview import OnCallTurn, RecipientOverview, ScheduleOverview, TeamOverview
+from incident_commander.core.base import Value
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.reader_zone import local, reader_zone
+from incident_commander.oncall.duty.changes import ShiftChange
+from incident_commander.oncall.schedules.model import Layer
+from incident_commander.oncall.schedules.wording import people_text, period_text, turns_text
+from incident_commander.web.views.on_call.addresses import AddressRow
+from incident_commander.web.views.on_call.overview import OnCallTurn, RecipientOverview, ScheduleOverview, TeamOverview
+
 from ..operator import sentence
 from .times import in_reader_zone, shift_time
 

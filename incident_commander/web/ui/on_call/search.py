@@ -4,7 +4,8 @@ from collections.abc import Sequence
 
 import reflex as rx
 
-from ...views.on_call.listing import MAX_SEARCH_CHARACTERS
+from incident_commander.web.views.on_call.listing import MAX_SEARCH_CHARACTERS
+
 from ..components.panels import muted
 from .state import PATH, OnCallState
 

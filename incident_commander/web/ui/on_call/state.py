@@ -6,27 +6,28 @@ import reflex as rx
 from reflex.event import EventSpec
 from sqlalchemy.exc import SQLAlchemyError
 
-from ...domain.base import Value, utc_now
-from ...domain.health import ON_CALL_PATH
-from ...domain.matchers import parse_matchers
-from ...domain.texts.reader_zone import reading_in, typed_time, zone_named
-from ...paging.on_call.changes import Unconfirmed
-from ...paging.on_call.overrides import OverrideAsked
-from ...paging.on_call.subscriptions import reset_subscriptions
-from ...paging.pager_testing import Tested
-from ...paging.routes.preview import escalation_for
-from ...store import DatabaseClosed
-from ...views.on_call.addresses import ProviderRow
-from ...views.on_call.forms.fields import FormField
-from ...views.on_call.imports import LastImportView
-from ...views.on_call.listing import MAX_SEARCH_CHARACTERS
-from ...views.on_call.overview import service_of
-from ...views.operations import Operations
+from incident_commander.core.base import Value, utc_now
+from incident_commander.core.health import ON_CALL_PATH
+from incident_commander.core.oncall.matchers import parse_matchers
+from incident_commander.core.store import DatabaseClosed
+from incident_commander.core.texts.reader_zone import reading_in, typed_time, zone_named
+from incident_commander.oncall.duty.changes import Unconfirmed
+from incident_commander.oncall.duty.overrides import OverrideAsked
+from incident_commander.oncall.duty.subscriptions import reset_subscriptions
+from incident_commander.oncall.pager_testing import Tested
+from incident_commander.oncall.routes.preview import escalation_for
+from incident_commander.web.views.on_call.addresses import ProviderRow
+from incident_commander.web.views.on_call.forms.fields import FormField
+from incident_commander.web.views.on_call.imports import LastImportView
+from incident_commander.web.views.on_call.listing import MAX_SEARCH_CHARACTERS
+from incident_commander.web.views.on_call.overview import service_of
+from incident_commander.web.views.operations import Operations
+
 from ..hosting.links import server_url
 from ..operator import CALLER, TOAST, OperatorState, act, answers_in, sentence, zone_of
 from ..services import NotRunning, running
 from .absence_rows import AbsenceRow, read_absences
-from .reading import ChangeRow, read_page, search_href
+from .loading import ChangeRow, read_page, search_href
 from .route_rows import RouteRow, route_row
 from .rows import EVERYBODY, RecipientRow, ScheduleCard
 from .times import in_reader_zone, schedule_zones, shift_time

@@ -6,9 +6,9 @@ from collections.abc import Collection, Iterator
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
-from ...domain.texts.reader_zone import local, local_time
-from ...paging.routes.routing import Routing
-from ...paging.schedules.wording import time_text
+from incident_commander.core.texts.reader_zone import local, local_time
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.schedules.wording import time_text
 
 _SCHEDULE_TIME = re.compile(r"\b[A-Z][a-z]{2} (?P<moment>\d\d? [A-Z][a-z]{2} \d\d:\d\d) (?:[A-Za-z]{3,5}|[+-]\d+)")
 """Matches the result of `time_text`."""

@@ -4,9 +4,10 @@ from datetime import timedelta
 
 import reflex as rx
 
-from ...access import reason_of
-from ...domain.trial_mode import MAX_DAYS
-from ...views.operations import Operations
+from incident_commander.core.access import reason_of
+from incident_commander.core.oncall.trial_mode import MAX_DAYS
+from incident_commander.web.views.operations import Operations
+
 from ..components.dialogs import opener
 from ..components.operator import field, for_operators, form_dialog, may, reason
 from ..components.panels import muted, panel

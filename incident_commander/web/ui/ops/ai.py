@@ -4,7 +4,8 @@ from collections.abc import Callable
 
 import reflex as rx
 
-from ...views.ai import AiServiceRow, AiWorldView, BudgetView, ModelRow, UsageLine
+from incident_commander.web.views.ai import AiServiceRow, AiWorldView, BudgetView, ModelRow, UsageLine
+
 from ..components.badges import chip, provenance
 from ..components.insights import insight
 from ..components.panels import columns, empty, folded_panel, muted, panel, rows

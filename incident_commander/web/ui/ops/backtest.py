@@ -2,8 +2,9 @@
 
 import reflex as rx
 
-from ...backtest.wording import NOT_KNOWN, Headline
-from ...views.backtest import EpisodeRow
+from incident_commander.incidents.backtest.wording import NOT_KNOWN, Headline
+from incident_commander.web.views.backtest import EpisodeRow
+
 from ..components.badges import chip, source_note
 from ..components.operator import choice, control_form, field, for_operators, hidden, outcome, reason, submit, text_area
 from ..components.panels import columns, empty, event_button, muted, panel, rows

@@ -4,10 +4,11 @@ import asyncio
 
 import reflex as rx
 
-from ...access import reason_of
-from ...backtest.service import fill_in
-from ...domain.texts.wording import counted
-from ...views.operations import Operations
+from incident_commander.core.access import reason_of
+from incident_commander.core.texts.wording import counted
+from incident_commander.incidents.backtest.service import fill_in
+from incident_commander.web.views.operations import Operations
+
 from ..operator import OperatorState, act
 from ..services import running
 

@@ -4,9 +4,17 @@ from typing import get_args
 
 import reflex as rx
 
-from ...domain.plan import ActionName
-from ...domain.texts.wording import sentence
-from ...views.operator import LEVELS, FaultRow, QuarantineRow, TrustCell, TrustChangeRow, TrustClassRow
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.texts.wording import sentence
+from incident_commander.web.views.operator import (
+    LEVELS,
+    FaultRow,
+    QuarantineRow,
+    TrustCell,
+    TrustChangeRow,
+    TrustClassRow,
+)
+
 from ..components.badges import chip
 from ..components.dialogs import dialog, opener
 from ..components.operator import choice, control_form, for_operators, hidden, outcome, problem, reason, submit

@@ -5,17 +5,18 @@ from typing import Literal, TypeVar, get_args
 
 import reflex as rx
 
-from ...access import reason_of
-from ...domain.ballot import VOTERS, Voter
-from ...domain.base import Digest, IncidentId
-from ...domain.operator import WORLDS
-from ...domain.plan import TRUST_LEVELS, ActionName, Argument, TrustLevel
-from ...domain.traits import World
-from ...paging.decisions.teams import Responder
-from ...response.assignment import acknowledge
-from ...response.pending_approval import PendingApproval
-from ...views.operations import Operations
-from ...views.operator import change_text
+from incident_commander.core.access import reason_of
+from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.fixes.ballot import VOTERS, Voter
+from incident_commander.core.fixes.operator import WORLDS
+from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName, Argument, TrustLevel
+from incident_commander.core.traits import World
+from incident_commander.incidents.fixing.pending_approval import PendingApproval
+from incident_commander.incidents.people.assignment import acknowledge
+from incident_commander.oncall.decisions.teams import Responder
+from incident_commander.web.views.operations import Operations
+from incident_commander.web.views.operator import change_text
+
 from ..operator import CALLER, TOAST, OperatorState, act
 
 APPROVALS, KILL_SWITCH = f"{TOAST}approvals", f"{TOAST}kill-switch"

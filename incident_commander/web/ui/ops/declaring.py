@@ -3,25 +3,26 @@
 import reflex as rx
 from reflex.event import EventSpec
 
-from ...domain.alert import SEVERITIES
-from ...domain.texts.wording import sentence
-from ...response.declaring import (
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.texts.wording import sentence
+from incident_commander.incidents.people.declaring import (
     MAX_DESCRIPTION_CHARACTERS,
     MAX_SERVICE_CHARACTERS,
     MAX_TITLE_CHARACTERS,
     Declaration,
     declare,
 )
-from ...views.operations import Operations
-from ...views.pages.address import incident_href
-from ...views.pages.declaring import NO_SERVICE, known_services, preview
+from incident_commander.web.views.operations import Operations
+from incident_commander.web.views.pages.address import incident_href
+from incident_commander.web.views.pages.declaring import NO_SERVICE, known_services, preview
+
 from ..components.dialogs import dialog, opener
 from ..components.icons import icon
 from ..components.operator import SIGNED_IN, choice, control_form, field, may, problem, submit, text_area
 from ..components.panels import event_button
 from ..operator import CALLER, REFUSED, TOAST, OperatorState, act, for_viewer
 from ..services import running
-from .commands import Form
+from .incident.commands import Form
 from .state import LiveState
 
 _DIALOG, _SERVICES = "declare", "known-services"

@@ -2,7 +2,8 @@
 
 import reflex as rx
 
-from ...views.pages.demo import DemoStep
+from incident_commander.web.views.pages.demo import DemoStep
+
 from ..components.badges import chip
 from ..components.charts import plot
 from ..components.icons import icon

@@ -4,11 +4,12 @@ from typing import cast
 
 import reflex as rx
 
-from ...views.charts import ChartView
-from ...views.dashboard.situation import OutageView
-from ...views.pages.address import INCIDENTS
-from ...views.pages.incident_list import SectionRow
-from ...views.pages.incident_row import STEPS, IncidentRow
+from incident_commander.web.views.charts import ChartView
+from incident_commander.web.views.dashboard.situation import OutageView
+from incident_commander.web.views.pages.address import INCIDENTS
+from incident_commander.web.views.pages.incident_list import SectionRow
+from incident_commander.web.views.pages.incident_row import STEPS, IncidentRow
+
 from ..components.badges import chip
 from ..components.browser import Age
 from ..components.charts import chart
@@ -16,9 +17,9 @@ from ..components.icons import icon
 from ..components.panels import empty
 from ..reflex_internals import by_row
 from .bulk.controls import selection_controls
+from .incident.people import command
 from .list_hooks import hook
 from .list_search import list_search
-from .people import command
 from .state import LiveState
 
 _ICONS = {

@@ -2,10 +2,11 @@
 
 import reflex as rx
 
-from ...domain.alert import SEVERITIES
-from ...views.pages.address import LONGEST, PATHS, PERIODS
-from ...views.pages.incident_list import AppliedFilter, GroupRow
-from ...views.pages.risks import RISKS_TAB
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.web.views.pages.address import LONGEST, PATHS, PERIODS
+from incident_commander.web.views.pages.incident_list import AppliedFilter, GroupRow
+from incident_commander.web.views.pages.risks import RISKS_TAB
+
 from ..components.dialogs import opener
 from ..components.icons import icon
 from ..components.operator import SIGNED_IN, choice, field, hidden

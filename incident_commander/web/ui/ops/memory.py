@@ -2,13 +2,14 @@
 
 import reflex as rx
 
-from ...views.memory import CalibrationRow, MemoryRow, MemoryView, PatternRow, ReliabilityRow
-from ...views.pages.address import INCIDENTS
+from incident_commander.web.views.memory import CalibrationRow, MemoryRow, MemoryView, PatternRow, ReliabilityRow
+from incident_commander.web.views.pages.address import INCIDENTS
+
 from ..components.badges import chip
 from ..components.operator import choice, control_form, for_operators, hidden, may, outcome, reason, submit
 from ..components.panels import muted, placeholder, table
 from .ai import memory_of_aws
-from .learning import learned_weights
+from .incident.learning import learned_weights
 from .memory_state import CAUSES, MemoryState
 from .state import LiveState
 

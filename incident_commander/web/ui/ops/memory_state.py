@@ -4,14 +4,15 @@ from typing import get_args
 
 import reflex as rx
 
-from ...access import reason_of
-from ...domain.base import IncidentId, ServiceName
-from ...domain.findings import FaultKind
-from ...domain.memory import Cause
-from ...domain.texts.wording import sentence
-from ...views.learning import NOTHING
-from ...views.memory import cause_text
-from ...views.operations import Operations
+from incident_commander.core.access import reason_of
+from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.diagnosis.memory import Cause
+from incident_commander.core.texts.wording import sentence
+from incident_commander.web.views.incident.learning import NOTHING
+from incident_commander.web.views.memory import cause_text
+from incident_commander.web.views.operations import Operations
+
 from ..operator import OperatorState, act
 
 FAULTS: dict[str, FaultKind] = {kind: kind for kind in get_args(FaultKind)}

@@ -2,7 +2,14 @@
 
 import reflex as rx
 
-from ...views.model.record import RECORD_TITLE, WHAT_COUNTS, CorrectedRow, ModelRecordRow, RecordFigure
+from incident_commander.web.views.model.record import (
+    RECORD_TITLE,
+    WHAT_COUNTS,
+    CorrectedRow,
+    ModelRecordRow,
+    RecordFigure,
+)
+
 from ..components.badges import provenance
 from ..components.panels import empty, expandable, muted, panel, rows
 from .state import LiveState

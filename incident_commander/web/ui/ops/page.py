@@ -2,7 +2,8 @@
 
 import reflex as rx
 
-from ...views.pages.address import PATHS, TABS
+from incident_commander.web.views.pages.address import PATHS, TABS
+
 from ..components.badges import chip
 from ..components.panels import empty, tabs
 from ..dashboard.agents import agents_tab

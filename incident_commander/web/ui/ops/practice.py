@@ -2,7 +2,8 @@
 
 import reflex as rx
 
-from ...sandbox.scenarios import load_scenarios
+from incident_commander.demo.simulator.scenarios import load_scenarios
+
 from ..components.operator import checkbox, choice, field, for_operators, outcome
 from ..components.panels import event_button, muted, panel
 from .controls_state import ControlState

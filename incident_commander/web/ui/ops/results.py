@@ -5,12 +5,13 @@ from datetime import UTC, datetime
 
 import reflex as rx
 
-from ...business.periods import period_of
-from ...response.people.requests import LONGEST_POSTMORTEM, PostmortemAsked
-from ...views.operations import Operations
-from ...views.pages.address import LONGEST
-from ...views.reports.executive import edit_executive_report
-from ...views.results import BUDGETS_COUNT, BudgetRow, TrendRow, VersionLink
+from incident_commander.incidents.impact.periods import period_of
+from incident_commander.incidents.people.requests import LONGEST_POSTMORTEM, PostmortemAsked
+from incident_commander.web.views.operations import Operations
+from incident_commander.web.views.pages.address import LONGEST
+from incident_commander.web.views.reports.executive import edit_executive_report
+from incident_commander.web.views.results import BUDGETS_COUNT, BudgetRow, TrendRow, VersionLink
+
 from ..components.badges import chip, provenance
 from ..components.bars import bar_plots
 from ..components.dialogs import dialog, opener

@@ -5,12 +5,13 @@ from datetime import UTC, datetime
 import reflex as rx
 from reflex.event import EventSpec
 
-from ...views.operations import Operations
-from ...views.pages.address import incident_href
-from ...views.pages.risks import snooze_notice
+from incident_commander.web.views.operations import Operations
+from incident_commander.web.views.pages.address import incident_href
+from incident_commander.web.views.pages.risks import snooze_notice
+
 from ..operator import TOAST, OperatorState, act
 from ..services import running
-from .commands import Form, after
+from .incident.commands import Form, after
 
 
 class RiskState(OperatorState):

@@ -3,8 +3,9 @@
 import reflex as rx
 from reflex.event import EventSpec
 
-from ...domain.matchers import LONGEST_MATCHER
-from ...views.pages.silence_preview import preview
+from incident_commander.core.oncall.matchers import LONGEST_MATCHER
+from incident_commander.web.views.pages.silence_preview import preview
+
 from ..operator import CALLER, OperatorState, sentence
 from ..services import NotRunning, running
 

@@ -2,12 +2,13 @@
 
 import reflex as rx
 
-from ...views.ops import SilenceRow
+from incident_commander.web.views.ops import SilenceRow
+
 from ..components.badges import chip
 from ..components.dialogs import opener
 from ..components.icons import icon
 from ..components.panels import empty, panel, rows
-from .people import command, silence
+from .incident.people import command, silence
 from .state import LiveState
 
 

@@ -11,11 +11,12 @@ from typing import cast
 import reflex as rx
 from reflex.event import EventSpec
 
-from ...domain.practice import ApproverKind
-from ...domain.texts.reader_zone import reader_zone
-from ...response.people.permission import TooManyRuns
-from ...views.ops import OpsView
-from ...views.pages.address import Address, incident_href
+from incident_commander.core.practice import ApproverKind
+from incident_commander.core.texts.reader_zone import reader_zone
+from incident_commander.incidents.people.permission import TooManyRuns
+from incident_commander.web.views.ops import OpsView
+from incident_commander.web.views.pages.address import Address, incident_href
+
 from ..demo.address import parse_case
 from ..hosting.links import server_url
 from ..operator import CALLER, allowed_address

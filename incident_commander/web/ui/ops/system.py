@@ -2,9 +2,10 @@
 
 import reflex as rx
 
-from ...access.overview import ACCOUNT_PATH
-from ...domain.health import SETUP_PATH
-from ...views.pages.address import PATHS
+from incident_commander.core.access.overview import ACCOUNT_PATH
+from incident_commander.core.health import SETUP_PATH
+from incident_commander.web.views.pages.address import PATHS
+
 from ..components.health import health_rows
 from ..components.panels import panel
 from ..hosting.links import server_link

@@ -2,9 +2,10 @@
 
 import reflex as rx
 
-from ...domain.health import ON_CALL_PATH
-from ...paging.trial_mode.rehearsal import MAX_RECORDED_ROUNDS
-from ...views.trial_mode import WithheldRow
+from incident_commander.core.health import ON_CALL_PATH
+from incident_commander.oncall.trial_mode.rehearsal import MAX_RECORDED_ROUNDS
+from incident_commander.web.views.trial_mode import WithheldRow
+
 from ..components.panels import first_rows, muted, panel
 from .state import LiveState
 

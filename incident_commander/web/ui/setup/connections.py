@@ -2,11 +2,12 @@
 
 import reflex as rx
 
-from ...domain.health import ON_CALL_PATH
-from ...ingest.sources import ENDPOINTS
-from ...onboarding import snippets
-from ...onboarding.entries import LONGEST_NAME
-from ...views.setup import ChannelRow
+from incident_commander.alerts.sources import ENDPOINTS
+from incident_commander.core.health import ON_CALL_PATH
+from incident_commander.web.setup import snippets
+from incident_commander.web.setup.entries import LONGEST_NAME
+from incident_commander.web.views.setup.checklist import ChannelRow
+
 from ..components.commands import command
 from ..components.dialogs import dialog, opener
 from ..components.operator import control_form, field, for_operators, problem, submit

@@ -5,8 +5,9 @@ These steps are configured in files rather than on the page, because they give a
 
 import reflex as rx
 
-from ...onboarding import snippets
-from ...onboarding.starter_files import ask_first_policy
+from incident_commander.web.setup import snippets
+from incident_commander.web.setup.starter_files import ask_first_policy
+
 from ..components.commands import command
 from ..components.operator import field
 from ..components.panels import expandable

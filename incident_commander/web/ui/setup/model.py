@@ -2,9 +2,10 @@
 
 import reflex as rx
 
-from ...onboarding import model_terms as terms
-from ...onboarding.saved import Provider
-from ...views.setup_model import ProviderView
+from incident_commander.web.setup import model_terms as terms
+from incident_commander.web.setup.saved import Provider
+from incident_commander.web.views.setup.model import ProviderView
+
 from ..components.browser import ScrollIntoView
 from ..components.commands import command
 from ..components.dialogs import dialog, opener

@@ -2,8 +2,9 @@
 
 import reflex as rx
 
-from ...domain.health import SETUP_PATH
-from ...views.setup import REQUIRED
+from incident_commander.core.health import SETUP_PATH
+from incident_commander.web.views.setup.checklist import REQUIRED
+
 from ..components.browser import Every, OpenSection
 from ..components.chrome import page
 from ..components.commands import command

@@ -2,7 +2,8 @@
 
 import reflex as rx
 
-from ...views.setup import Configured, Step
+from incident_commander.web.views.setup.checklist import Configured, Step
+
 from ..components.health import health_rows
 from ..components.help import help_link
 from ..components.icons import icon

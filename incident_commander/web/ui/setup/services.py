@@ -2,9 +2,10 @@
 
 import reflex as rx
 
-from ...onboarding.corrections import KINDS
-from ...views.coverage import CONFIRMING
-from ...views.setup_services import ServiceRow
+from incident_commander.web.setup.corrections import KINDS
+from incident_commander.web.views.setup.coverage import CONFIRMING
+from incident_commander.web.views.setup.services import ServiceRow
+
 from ..components.dialogs import dialog, opener
 from ..components.graph import service_graph
 from ..components.operator import choice, control_form, field, hidden, problem, submit

@@ -8,25 +8,26 @@ from urllib.parse import urlsplit
 import reflex as rx
 from sqlalchemy.exc import SQLAlchemyError
 
-from ...access.bind import is_loopback
-from ...access.open_reading import is_open_by_default, reading_row
-from ...domain.base import ServiceName, Value
-from ...domain.health import HealthRow
-from ...domain.texts import wording as text
-from ...onboarding import snippets
-from ...onboarding.checks import Discovery
-from ...onboarding.corrections import digest_of, file_of, unconfirmed
-from ...onboarding.entries import correction_entry
-from ...onboarding.model_entry import ModelForm
-from ...onboarding.model_terms import text_choice
-from ...onboarding.origins import origin_of, program
-from ...onboarding.service import Setup
-from ...paging.pager_testing import Tested
-from ...store import DatabaseClosed
-from ...views.operations import Operations
-from ...views.pages.address import LONGEST, incident_href
-from ...views.setup import SetupView, setup_view
-from ...views.setup_services import ServicesView, services_view
+from incident_commander.core.access.bind import is_loopback
+from incident_commander.core.access.open_reading import is_open_by_default, reading_row
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.health import HealthRow
+from incident_commander.core.store import DatabaseClosed
+from incident_commander.core.texts import wording as text
+from incident_commander.oncall.pager_testing import Tested
+from incident_commander.web.setup import snippets
+from incident_commander.web.setup.checks import Discovery
+from incident_commander.web.setup.corrections import digest_of, file_of, unconfirmed
+from incident_commander.web.setup.entries import correction_entry
+from incident_commander.web.setup.model_entry import ModelForm
+from incident_commander.web.setup.model_terms import text_choice
+from incident_commander.web.setup.origins import origin_of, program
+from incident_commander.web.setup.service import Setup
+from incident_commander.web.views.operations import Operations
+from incident_commander.web.views.pages.address import LONGEST, incident_href
+from incident_commander.web.views.setup.checklist import SetupView, setup_view
+from incident_commander.web.views.setup.services import ServicesView, services_view
+
 from ..hosting.links import server_url
 from ..operator import OperatorState, act, for_viewer, sentence
 from ..services import NotRunning, access, running

@@ -5,13 +5,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 import reflex as rx
 from reflex.event import EventSpec
 
-from ...consensus.faults import DESCRIPTIONS, FAULT_KINDS
-from ...consensus.rule import rule
-from ...domain.ballot import VOTERS, QuorumRule, Voter
-from ...domain.base import Value
-from ...domain.fault import VoterFault
-from ...domain.texts.wording import sentence
-from ...views.rounds import tolerance_text
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.ballot import VOTERS, QuorumRule, Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.texts.wording import sentence
+from incident_commander.fixes.consensus.faults import DESCRIPTIONS, FAULT_KINDS
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.web.views.incident.rounds import tolerance_text
 
 HONEST, ABSENT = "honest", "absent"
 CHOICES: tuple[str, ...] = (HONEST, *FAULT_KINDS)

@@ -2,7 +2,15 @@
 
 import reflex as rx
 
-from ...views.recording.analytics import AgreementCell, AgreementRow, CurveView, DurationRow, FigureRow, SignalRow
+from incident_commander.web.views.recording.analytics import (
+    AgreementCell,
+    AgreementRow,
+    CurveView,
+    DurationRow,
+    FigureRow,
+    SignalRow,
+)
+
 from ..components.badges import provenance, source_note
 from ..components.charts import chart
 from ..components.panels import columns, empty, expandable, fact, folded_panel, panel, scrollable, table
@@ -38,7 +46,7 @@ def _impact() -> rx.Component:
                 expandable(
                     "Assumed prices",
                     rx.el.ul(rx.foreach(shown.prices, rx.el.li), class_name="why"),
-                    provenance("assumed", "sandbox/assumptions.toml"),
+                    provenance("assumed", "demo/simulator/assumptions.toml"),
                 ),
             ),
             empty("The recording has no prices, so no cost can be shown."),
@@ -77,7 +85,7 @@ def _durations() -> rx.Component:
         ),
         source_note(
             "assumed",
-            "sandbox/assumptions.toml",
+            "demo/simulator/assumptions.toml",
             "The simulated durations are assumptions, except for execution and verification.",
         ),
         rx.el.p("Computing time was measured on the machine that made the recording.", class_name="note"),

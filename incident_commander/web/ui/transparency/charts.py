@@ -1,10 +1,11 @@
 """Builds the charts of /transparency from a recording's data."""
 
-from ...domain.texts import wording as text
-from ...domain.texts.reader_zone import local_time
-from ...views.recording.analytics import ImpactView
-from ...views.recording.calibration import HeldView
-from ...views.recording.traces import TraceView
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.web.views.recording.analytics import ImpactView
+from incident_commander.web.views.recording.calibration import HeldView
+from incident_commander.web.views.recording.traces import TraceView
+
 from ..components.charts import HEIGHT, WIDTH, ChartView, Curve, Row, Series, Tick, Tone, draw
 
 _TONES: dict[str, Tone] = {"ours": "ours", "human": "human", "nobody": "nobody"}

@@ -2,7 +2,8 @@
 
 import reflex as rx
 
-from ...views.recording.communication import MessageRow
+from incident_commander.web.views.recording.communication import MessageRow
+
 from ..components.badges import chip
 from ..components.panels import columns, empty, expandable, folded_panel, line, panel, rows
 from ..components.postmortem import document

@@ -2,8 +2,9 @@
 
 import reflex as rx
 
-from ...views.recording.calibration import HeldRow
-from ...views.recording.confidence import ForecastRow, LikelihoodRow, SurenessRow
+from incident_commander.web.views.recording.calibration import HeldRow
+from incident_commander.web.views.recording.confidence import ForecastRow, LikelihoodRow, SurenessRow
+
 from ..components.badges import chip
 from ..components.charts import chart
 from ..components.decision import gap, prediction

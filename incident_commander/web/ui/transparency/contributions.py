@@ -2,7 +2,8 @@
 
 import reflex as rx
 
-from ...views.recording.contributions import Contribution
+from incident_commander.web.views.recording.contributions import Contribution
+
 from ..components.badges import chip
 from ..components.panels import muted, panel
 from .details import details_link

@@ -3,9 +3,10 @@
 import reflex as rx
 from reflex.event import EventSpec
 
-from ...views.recording.decisions import AlternativeRow, BallotRow, ScoreCell
-from ...views.recording.proof import ProofStep
-from ...views.recording.tampering import Tampering
+from incident_commander.web.views.recording.decisions import AlternativeRow, BallotRow, ScoreCell
+from incident_commander.web.views.recording.proof import ProofStep
+from incident_commander.web.views.recording.tampering import Tampering
+
 from ..components import decision
 from ..components.icons import icon
 from ..components.panels import columns, empty, event_button, expandable, fact, folded_panel, muted, panel, rows

@@ -3,9 +3,10 @@
 import reflex as rx
 from reflex.event import EventSpec
 
-from ...views.recording.claims import ClaimRow
-from ...views.recording.evidence import ObservationRow
-from ...views.recording.producers import ProducerRow
+from incident_commander.web.views.recording.claims import ClaimRow
+from incident_commander.web.views.recording.evidence import ObservationRow
+from incident_commander.web.views.recording.producers import ProducerRow
+
 from ..components.badges import chip, provenance
 from ..components.charts import chart, sparkline
 from ..components.panels import fact, placeholder

@@ -2,8 +2,9 @@
 
 import reflex as rx
 
-from ...domain.ballot import VOTERS
-from ...domain.texts.wording import sentence
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.core.texts.wording import sentence
+
 from ..components.badges import chip, provenance
 from ..components.operator import choice, control_form, for_operators, outcome, reason, submit
 from ..components.panels import columns, empty, muted, panel, rows

@@ -6,16 +6,17 @@ from collections.abc import AsyncGenerator
 
 import reflex as rx
 
-from ...access import reason_of
-from ...consensus.rule import rule
-from ...domain.base import Value
-from ...domain.fault import FaultInjection
-from ...domain.texts import wording as text
-from ...domain.texts.reader_zone import local_date_time
-from ...response.faults import FaultChange, standing
-from ...views.live_vote import LiveVote
-from ...views.operations import Operations
-from ...views.rounds import FAULT_WORDS
+from incident_commander.core.access import reason_of
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.voter_faults import FaultInjection
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local_date_time
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.incidents.voting.faults import FaultChange, standing
+from incident_commander.web.views.incident.live_vote import LiveVote
+from incident_commander.web.views.incident.rounds import FAULT_WORDS
+from incident_commander.web.views.operations import Operations
+
 from ..following import TELL_SECONDS, Presence
 from ..operator import OperatorState, act
 from ..services import running

@@ -2,7 +2,8 @@
 
 import reflex as rx
 
-from ...domain.texts.wording import sentence
+from incident_commander.core.texts.wording import sentence
+
 from ..components.badges import chip, provenance
 from ..components.icons import icon
 from ..components.panels import columns, empty, event_button, muted, panel, rows

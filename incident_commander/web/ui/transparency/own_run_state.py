@@ -6,18 +6,19 @@ from collections.abc import Mapping
 import reflex as rx
 from reflex.event import EventSpec
 
-from ...consensus.faults import DESCRIPTIONS
-from ...consensus.rule import rule
-from ...domain.ballot import VOTERS, Voter
-from ...domain.base import Value
-from ...domain.fault import VoterFault
-from ...domain.texts import wording as text
-from ...replay.recording import Recording
-from ...replay.run_report import RunReport
-from ...sandbox import load_scenarios
-from ...views.decision import action_view
-from ...views.recording.rule import rule_of
-from ...views.rounds import FAULT_WORDS, RoundView, round_views
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.ballot import VOTERS, Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.texts import wording as text
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.demo.replay.run_report import RunReport
+from incident_commander.demo.simulator import load_scenarios
+from incident_commander.fixes.consensus.faults import DESCRIPTIONS
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.web.views.incident.decision import action_view
+from incident_commander.web.views.incident.rounds import FAULT_WORDS, RoundView, round_views
+from incident_commander.web.views.recording.rule import rule_of
+
 from ..components.seed import SeedState, any_seed
 from ..demo.state import ScenarioCard
 from ..demo.view import label

@@ -2,8 +2,9 @@
 
 import reflex as rx
 
-from ...views.decision import VoteRow
-from ...views.recording.picture.parts import CauseNode, EvidenceNode, Line, Node
+from incident_commander.web.views.incident.decision import VoteRow
+from incident_commander.web.views.recording.picture.parts import CauseNode, EvidenceNode, Line, Node
+
 from ..components.badges import chip
 from ..components.charts import sparkline
 from ..components.icons import icon

@@ -2,8 +2,9 @@
 
 import reflex as rx
 
-from ...views.pages.address import INCIDENTS
-from ...views.pages.incident_list import IncidentRow
+from incident_commander.web.views.pages.address import INCIDENTS
+from incident_commander.web.views.pages.incident_list import IncidentRow
+
 from ..components.badges import chip
 from ..operator import CALLER, OperatorState
 from ..services import NotRunning, running

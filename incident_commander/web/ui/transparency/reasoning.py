@@ -2,7 +2,8 @@
 
 import reflex as rx
 
-from ...views.recording.reasoning import StepRow
+from incident_commander.web.views.recording.reasoning import StepRow
+
 from ..components.panels import empty, expandable, folded_panel, line, rows
 from .contributions import contributions
 from .evidence import claim, produced_by

@@ -4,7 +4,8 @@ from collections.abc import Sequence
 
 import reflex as rx
 
-from ...views.rounds import CastRow, RefusedRow, RoundView
+from incident_commander.web.views.incident.rounds import CastRow, RefusedRow, RoundView
+
 from ..components.badges import chip
 from ..components.panels import rows
 from ..components.votes import quorum_bar, vote

@@ -2,10 +2,11 @@
 
 import reflex as rx
 
-from ...replay.stand_ins import NOT_ANSWERED
-from ...views.pages.address import INCIDENTS, RECORDING
-from ...views.recording.requests import RequestRow
-from ...views.recording.services import CallRow
+from incident_commander.demo.replay.stand_ins import NOT_ANSWERED
+from incident_commander.web.views.pages.address import INCIDENTS, RECORDING
+from incident_commander.web.views.recording.requests import RequestRow
+from incident_commander.web.views.recording.services import CallRow
+
 from ..components.badges import source_note
 from ..components.commands import command
 from ..components.insights import insight

@@ -8,29 +8,30 @@ from urllib.parse import urlencode
 
 import reflex as rx
 
-from ...domain.base import Value
-from ...domain.texts.reader_zone import reader_zone
-from ...replay.recording import Recording, UnreadableRecording
-from ...views.local_times import with_local_times
-from ...views.markdown import as_html_around_figure
-from ...views.pages.incident_data import IncidentData
-from ...views.pages.postmortem_times import postmortem_in_reader_zone
-from ...views.recording.analytics import AnalyticsView, analytics_view
-from ...views.recording.calibration import HeldView, held_view
-from ...views.recording.communication import CommunicationView, communication_view
-from ...views.recording.confidence import ConfidenceView, confidence_view
-from ...views.recording.contributions import ContributionsView, contributions_view
-from ...views.recording.decisions import DecisionsView, decisions_view
-from ...views.recording.evidence import LONGEST_CLAIM, EvidenceView, NoSuchClaim, evidence_view
-from ...views.recording.folder import Card
-from ...views.recording.picture.view import PictureView, picture_view
-from ...views.recording.proof import ProofView, prove
-from ...views.recording.reasoning import ReasoningView, reasoning_view
-from ...views.recording.services import ServicesView, services_view
-from ...views.recording.summary import HeadView, head_view, services_text, status_text
-from ...views.recording.tampering import TAMPERINGS, NothingToTamper
-from ...views.reports.figure import Figure, figure_of
-from ...views.reports.peaks import with_plotted_peak
+from incident_commander.core.base import Value
+from incident_commander.core.texts.reader_zone import reader_zone
+from incident_commander.demo.replay.recording import Recording, UnreadableRecording
+from incident_commander.web.views.local_times import with_local_times
+from incident_commander.web.views.markdown import as_html_around_figure
+from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.pages.incident.postmortem_times import postmortem_in_reader_zone
+from incident_commander.web.views.recording.analytics import AnalyticsView, analytics_view
+from incident_commander.web.views.recording.calibration import HeldView, held_view
+from incident_commander.web.views.recording.communication import CommunicationView, communication_view
+from incident_commander.web.views.recording.confidence import ConfidenceView, confidence_view
+from incident_commander.web.views.recording.contributions import ContributionsView, contributions_view
+from incident_commander.web.views.recording.decisions import DecisionsView, decisions_view
+from incident_commander.web.views.recording.evidence import LONGEST_CLAIM, EvidenceView, NoSuchClaim, evidence_view
+from incident_commander.web.views.recording.folder import Card
+from incident_commander.web.views.recording.picture.view import PictureView, picture_view
+from incident_commander.web.views.recording.proof import ProofView, prove
+from incident_commander.web.views.recording.reasoning import ReasoningView, reasoning_view
+from incident_commander.web.views.recording.services import ServicesView, services_view
+from incident_commander.web.views.recording.summary import HeadView, head_view, services_text, status_text
+from incident_commander.web.views.recording.tampering import TAMPERINGS, NothingToTamper
+from incident_commander.web.views.reports.figure import Figure, figure_of
+from incident_commander.web.views.reports.peaks import with_plotted_peak
+
 from ..components.charts import ChartView
 from ..demo.view import label
 from ..services import NotRunning, recordings

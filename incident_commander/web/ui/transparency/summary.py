@@ -2,8 +2,9 @@
 
 import reflex as rx
 
-from ...views.pages.address import INCIDENTS, RECORDING
-from ...views.recording.producers import ProducerRow
+from incident_commander.web.views.pages.address import INCIDENTS, RECORDING
+from incident_commander.web.views.recording.producers import ProducerRow
+
 from ..components.badges import chip, provenance
 from ..components.icons import icon
 from ..components.panels import fact, folded_panel

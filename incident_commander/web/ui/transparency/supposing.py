@@ -2,19 +2,20 @@
 
 from collections.abc import Mapping
 
-from ...consensus.faults import FAULT_KINDS
-from ...consensus.rule import rule
-from ...domain.ballot import VOTERS, Voter
-from ...domain.base import ServiceName, Value
-from ...domain.fault import VoterFault
-from ...domain.telemetry import Signal
-from ...domain.texts.wording import metric_text, sentence
-from ...replay.counterfactuals import Question
-from ...replay.rebuilding import Withheld
-from ...replay.recording import Recording
-from ...replay.vote_again import SIGNALS
-from ...replay.what_if import WhatIf
-from ...views.recording.what_if import LEFT_OUT
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.fixes.ballot import VOTERS, Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.telemetry import Signal
+from incident_commander.core.texts.wording import metric_text, sentence
+from incident_commander.demo.replay.counterfactuals import Question
+from incident_commander.demo.replay.rebuilding import Withheld
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.demo.replay.vote_again import SIGNALS
+from incident_commander.demo.replay.what_if import WhatIf
+from incident_commander.fixes.consensus.faults import FAULT_KINDS
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.web.views.recording.what_if import LEFT_OUT
+
 from .agents import ABSENT, HONEST, fault_named
 
 CHOICES: tuple[tuple[str, str], ...] = (

@@ -2,9 +2,10 @@
 
 import reflex as rx
 
-from ...domain.ballot import VOTERS
-from ...replay.vote_again import SIGNALS
-from ...views.recording.what_if import FactRow, TriedRow
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.demo.replay.vote_again import SIGNALS
+from incident_commander.web.views.recording.what_if import FactRow, TriedRow
+
 from ..components.badges import chip, provenance
 from ..components.icons import icon
 from ..components.operator import checkbox

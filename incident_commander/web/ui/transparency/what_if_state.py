@@ -9,14 +9,22 @@ from typing import TypeVar
 import reflex as rx
 from reflex.event import EventSpec
 
-from ...consensus.rule import rule
-from ...domain.ballot import Voter
-from ...domain.texts.wording import sentence
-from ...replay.counterfactuals import Question, TookTooLong, TooManyAsked, TriedWhatIf
-from ...replay.recording import Recording
-from ...replay.vote_again import NotReplayable
-from ...replay.what_if import Replay
-from ...views.recording.what_if import AsRecorded, TriedRow, WhatIfView, as_recorded, tried_row, what_if_view
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.core.texts.wording import sentence
+from incident_commander.demo.replay.counterfactuals import Question, TookTooLong, TooManyAsked, TriedWhatIf
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.demo.replay.vote_again import NotReplayable
+from incident_commander.demo.replay.what_if import Replay
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.web.views.recording.what_if import (
+    AsRecorded,
+    TriedRow,
+    WhatIfView,
+    as_recorded,
+    tried_row,
+    what_if_view,
+)
+
 from ..following import Presence
 from ..services import NotRunning, recordings
 from ..viewers import while_wanted

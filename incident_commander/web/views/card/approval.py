@@ -1,9 +1,9 @@
 """Decides what the card says to a person who cannot answer the approval request."""
 
-from ...access import Operator
-from ...access.accounts import Accounts
-from ...response.approvers import whom_to_ask
-from ...response.pending_approval import PendingApproval
+from incident_commander.core.access import Operator
+from incident_commander.core.access.accounts import Accounts
+from incident_commander.incidents.fixing.approvers import whom_to_ask
+from incident_commander.incidents.fixing.pending_approval import PendingApproval
 
 CANNOT_APPROVE = "You cannot approve this fix."
 KILL_SWITCH_IS_ON = "The kill switch is on, so no fix can run. Turn it off before you approve."

@@ -3,9 +3,10 @@
 from dataclasses import dataclass
 from typing import Literal
 
-from ...domain.incident import Incident
-from ...domain.texts.messages import some_of
-from ...paging.decisions.teams import Share
+from incident_commander.core.incident import Incident
+from incident_commander.core.texts.messages import some_of
+from incident_commander.oncall.decisions.teams import Share
+
 from .content import MOST_NAMES, Summary
 
 

@@ -4,17 +4,19 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from ...domain.alert import SEVERITIES, Alert
-from ...domain.approval_options import shown_options
-from ...domain.incident import Incident
-from ...domain.model_opinion import ModelOpinion
-from ...domain.record import IncidentRecord
-from ...domain.telemetry import Snapshot
-from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import quotations_beyond_alert
-from ...domain.texts.messages import some_of
-from ...domain.texts.missing_data import missing_data
-from ...domain.texts.model_texts import (
+from incident_commander.alerts.grouping.titles import MOST_CHARACTERS
+from incident_commander.core.alert import SEVERITIES, Alert
+from incident_commander.core.fixes.approval_options import shown_options
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.opinion import ModelOpinion
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import Snapshot
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import quotations_beyond_alert
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.model_texts import (
     checks_text,
     for_message,
     opinion_notes,
@@ -22,14 +24,19 @@ from ...domain.texts.model_texts import (
     quoted_opinion,
     title_label,
 )
-from ...domain.texts.proposal_texts import options_text, unseen_text
-from ...ingest.titles import MOST_CHARACTERS
-from ...paging.decisions.upcoming import UpcomingPage
-from ...paging.incident_text import alert_text, assignment_line, cause_summary, next_step, pending_handover
-from ...response.snapshots import load_snapshot
-from ...store import Database
+from incident_commander.core.texts.proposal_texts import options_text, unseen_text
+from incident_commander.incidents.collecting.snapshots import load_snapshot
+from incident_commander.oncall.decisions.upcoming import UpcomingPage
+from incident_commander.oncall.incident_text import (
+    alert_text,
+    assignment_line,
+    cause_summary,
+    next_step,
+    pending_handover,
+)
+
 from ..charts import ChartView
-from ..pages.plots import incident_plots
+from ..pages.incident.plots import incident_plots
 from .trimming import without_raw_labels, without_repeats
 
 MOST_NAMES = 3

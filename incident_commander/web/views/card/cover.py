@@ -6,8 +6,9 @@ from datetime import datetime
 from html import escape
 from urllib.parse import urlencode
 
-from ...paging.on_call.absences.shifts import AbsentShift
-from ...paging.schedules.wording import people_text
+from incident_commander.oncall.duty.absences.shifts import AbsentShift
+from incident_commander.oncall.schedules.wording import people_text
+
 from ..on_call.absences import AbsenceOverview
 from .choices import Choice, Offer
 from .html import offer_page

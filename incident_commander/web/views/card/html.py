@@ -8,10 +8,11 @@ from functools import cache
 from html import escape
 from pathlib import Path
 
-from ...access.content_policy import content_policy, script_hashes
-from ...domain.base import utc_now
-from ...domain.settings import PROJECT
-from ...domain.trial_mode import TrialMode
+from incident_commander.core.access.content_policy import content_policy, script_hashes
+from incident_commander.core.base import utc_now
+from incident_commander.core.oncall.trial_mode import TrialMode
+from incident_commander.core.settings import PROJECT
+
 from ..charts import HEIGHT, WIDTH, ChartView
 from ..local_times import WrittenTime, split_at_times
 from ..operator import ApprovalRow

@@ -5,16 +5,17 @@ from datetime import datetime
 from textwrap import shorten
 from typing import Literal, Self
 
-from ...analysis.risks import headline
-from ...domain.ballot import AgentName
-from ...domain.base import Value, utc_now
-from ...domain.incident import STAGES, Incident, Stage
-from ...domain.model_opinion import ModelOpinion
-from ...domain.record import IncidentRecord
-from ...domain.risk import Risk
-from ...domain.texts import wording as text
-from ...domain.texts.fault_texts import cause_phrase
-from ...domain.texts.model_texts import agreement_text, brief_opinion, checks_text, conclusion_text
+from incident_commander.core.base import Value, utc_now
+from incident_commander.core.diagnosis.risk import Risk
+from incident_commander.core.fixes.ballot import AgentName
+from incident_commander.core.incident import STAGES, Incident, Stage
+from incident_commander.core.llm.opinion import ModelOpinion
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.fault_texts import cause_phrase
+from incident_commander.core.texts.model_texts import agreement_text, brief_opinion, checks_text, conclusion_text
+from incident_commander.diagnosis.risks import headline
+
 from ..local_times import Verbatim
 from ..model.progress import doing, investigations_at, recent_steps
 from .findings import Finding, finding_of, likelihood

@@ -3,15 +3,15 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from ...agents.event_text.words import prediction_words
-from ...domain.ballot import AgentName
-from ...domain.event import AgentRun, Update
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.messages import some_of
-from ...domain.texts.missing_data import missing_data
-from ...domain.texts.titles import best_guess, capitalised_title, diagnosis_title
-from ...domain.texts.wording import one_line
+from incident_commander.core.event import AgentRun, Update
+from incident_commander.core.fixes.ballot import AgentName
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.titles import best_guess, capitalised_title, diagnosis_title
+from incident_commander.core.texts.wording import one_line
+from incident_commander.incidents.event_text.words import prediction_words
 
 
 class Finding(NamedTuple):

@@ -2,10 +2,10 @@
 
 from collections.abc import Sequence
 
-from ...domain.base import Value
-from ...domain.health import STATE_NAMES, HealthRow
-from ...domain.texts.messages import some_of
-from ...paging.reachability import REACHES_NOBODY
+from incident_commander.core.base import Value
+from incident_commander.core.health import STATE_NAMES, HealthRow
+from incident_commander.core.texts.messages import some_of
+from incident_commander.oncall.reachability import REACHES_NOBODY
 
 MOST_NAMES = 6
 

@@ -3,11 +3,12 @@
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 
-from ...business.periods import period_of
-from ...business.results import LedgerResults
-from ...domain.base import Value
-from ...domain.provenance import Figure
-from ...domain.texts import wording as text
+from incident_commander.core.base import Value
+from incident_commander.core.provenance import Figure
+from incident_commander.core.texts import wording as text
+from incident_commander.incidents.impact.periods import period_of
+from incident_commander.incidents.impact.results import LedgerResults
+
 from ..results import TrendRow, risk_rows, trend_rows
 
 DAYS = 7
@@ -20,7 +21,7 @@ LABELS = {
     "cost_avoided": ("Cost saved", "Compared with an engineer"),
     "efficiency": ("Fixed automatically", "Without a person's help"),
 }
-"""The name and the short definition of each figure, using the keys from business/figures.py."""
+"""The name and the short definition of each figure, using the keys from incidents/impact/figures.py."""
 _MEASURED = {"recovery": "until the symptoms ended", "mttr": "from start to resolution"}
 """What each mean duration measures, as it follows the number of incidents that it counts."""
 _WITHOUT_DATA = {

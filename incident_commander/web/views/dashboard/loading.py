@@ -4,12 +4,13 @@ import asyncio
 import time
 from datetime import UTC, datetime
 
-from ...domain.base import IncidentId
-from ...domain.event import EventKind
-from ...domain.incident import Incident
-from ...domain.model_investigation import MODEL_EVENTS
-from ...domain.record import IncidentRecord
-from ...store import Unit
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import EventKind
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.investigation import MODEL_EVENTS
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Unit
+
 from ..board import AGENT_RUNS
 from ..limited import events_within
 from ..operations import Operations

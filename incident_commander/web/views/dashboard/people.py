@@ -4,12 +4,12 @@ from collections.abc import Sequence
 from datetime import datetime
 from math import ceil
 
-from ...domain.texts import wording as text
-from ...domain.texts.messages import some_of
-from ...paging.decisions.upcoming import UpcomingPage
-from ...paging.routes.routing import RouteCriteria, Routing
-from ...paging.routes.routing_file import Route
-from ...store.incident_list import Responder
+from incident_commander.core.store.repositories.incident_list import Responder
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.messages import some_of
+from incident_commander.oncall.decisions.upcoming import UpcomingPage
+from incident_commander.oncall.routes.routing import RouteCriteria, Routing
+from incident_commander.oncall.routes.routing_file import Route
 
 MOST_NAMES = 3
 

@@ -4,26 +4,27 @@ from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Literal
 
-from ...analysis.risks import headline as risk_headline
-from ...domain.alert import URGENT
-from ...domain.base import IncidentId, Value
-from ...domain.record import IncidentRecord
-from ...domain.risk import Risk
-from ...domain.texts import wording as text
-from ...domain.texts.missing_data import missing_data
-from ...domain.texts.model_texts import answer_line
-from ...paging.decisions.histories import standing
-from ...paging.decisions.upcoming import UpcomingPage, upcoming_page
-from ...paging.incident_text import cause_summary, next_step, pending_handover
-from ...paging.routes.routing_file import Route
-from ...paging.silences import moment
-from ...response.snapshots import load_snapshot
-from ...store import Unit
-from ...store.incident_list import MostUrgent
+from incident_commander.core.alert import URGENT
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.diagnosis.risk import Risk
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Unit
+from incident_commander.core.store.repositories.incident_list import MostUrgent
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.model_texts import answer_line
+from incident_commander.diagnosis.risks import headline as risk_headline
+from incident_commander.incidents.collecting.snapshots import load_snapshot
+from incident_commander.oncall.decisions.histories import standing
+from incident_commander.oncall.decisions.upcoming import UpcomingPage, upcoming_page
+from incident_commander.oncall.incident_text import cause_summary, next_step, pending_handover
+from incident_commander.oncall.routes.routing_file import Route
+from incident_commander.oncall.silences import moment
+
 from ..charts import ChartView
 from ..operations import Operations
 from ..pages.address import incident_href
-from ..pages.plots import incident_plots
+from ..pages.incident.plots import incident_plots
 from .people import on_call_text, people_on_call, upcoming_text
 
 URGENT_WITHIN = timedelta(hours=24)

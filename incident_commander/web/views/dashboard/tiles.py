@@ -11,14 +11,15 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from statistics import median_low
 
-from ...business.usage import CallFigures, WorldUsage
-from ...domain.base import Value
-from ...domain.event import AgentRun, Event
-from ...domain.memory import Recalled
-from ...domain.texts import wording as text
-from ...domain.usage import ENDPOINT_SERVICES, AiService, EndpointService
-from ...reasoning.services import ServiceState
-from ...response.memory import Learned
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.memory import Recalled
+from incident_commander.core.event import AgentRun, Event
+from incident_commander.core.llm.usage import ENDPOINT_SERVICES, AiService, EndpointService
+from incident_commander.core.texts import wording as text
+from incident_commander.incidents.impact.usage import CallFigures, WorldUsage
+from incident_commander.incidents.learning.memory import Learned
+from incident_commander.llm.services import ServiceState
+
 from ..ai import MODELS
 from ..usage import UsageReport
 

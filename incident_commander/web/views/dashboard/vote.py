@@ -4,10 +4,11 @@ from collections.abc import Sequence
 from textwrap import shorten
 from typing import Literal
 
-from ...domain.ballot import VOTERS, QuorumRule
-from ...domain.base import Value
-from ...domain.record import IncidentRecord
-from ..decision import QuorumView, VoteRow, count_view, quorum_view
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.ballot import VOTERS, QuorumRule
+from incident_commander.core.record import IncidentRecord
+
+from ..incident.decision import QuorumView, VoteRow, count_view, quorum_view
 from .cards import FINDING_LENGTH, TITLE_LENGTH, IncidentLink, is_running
 
 _BALLOTS = {

@@ -5,14 +5,15 @@ from datetime import datetime
 from itertools import accumulate
 from typing import Annotated
 
-from ..domain.alert import DISCOVERED_SERVICE, FORMER_SERVICE, PRACTICE_RUN_LABEL, SEVERITIES, Alert
-from ..domain.base import Fingerprint, Value
-from ..domain.texts import wording as text
-from ..domain.texts.reader_zone import local
-from ..domain.texts.wording import one_line
-from ..paging.incident_text import links_of
-from ..store.alerts import RuleCounts
-from .local_times import VERBATIM, Verbatim
+from incident_commander.core.alert import DISCOVERED_SERVICE, FORMER_SERVICE, PRACTICE_RUN_LABEL, SEVERITIES, Alert
+from incident_commander.core.base import Fingerprint, Value
+from incident_commander.core.store.repositories.alerts import RuleCounts
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local
+from incident_commander.core.texts.wording import one_line
+from incident_commander.oncall.incident_text import links_of
+
+from ..local_times import VERBATIM, Verbatim
 
 MOST_RULES, MOST_OF_RULE = 30, 5
 """The number of alert rules that the first tab shows, and the number of alerts shown for each rule."""

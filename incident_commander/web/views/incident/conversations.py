@@ -11,23 +11,32 @@ from dataclasses import dataclass
 from datetime import UTC
 from typing import TYPE_CHECKING, Self
 
-from ..access import Operator
-from ..domain.base import Value
-from ..domain.concealment import conceal
-from ..domain.incident import Incident
-from ..domain.questions import LONGEST_QUESTION, Exchange, Fact, Inquiry, LocalAnswer, ModelReply, Statement
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from ..domain.texts.reader_zone import reader_zone, reading_in
-from ..store import Database, Unit
-from .local_times import local_model_text, local_text
-from .pages.address import BACKTEST, RECORDING, incident_href
-from .pages.incident_data import IncidentData
-from .pages.questions import facts_of, ranked, search
+from incident_commander.core.access import Operator
+from incident_commander.core.base import Value
+from incident_commander.core.incident import Incident
+from incident_commander.core.llm.questions import (
+    LONGEST_QUESTION,
+    Exchange,
+    Fact,
+    Inquiry,
+    LocalAnswer,
+    ModelReply,
+    Statement,
+)
+from incident_commander.core.privacy.concealment import conceal
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import reader_zone, reading_in
+
+from ..local_times import local_model_text, local_text
+from ..pages.address import BACKTEST, RECORDING, incident_href
+from ..pages.incident.data import IncidentData
+from ..pages.incident.questions import facts_of, ranked, search
 from .timeline import written_by_people
 
 if TYPE_CHECKING:
-    from ..response.model_answers import ModelAnswers
+    from incident_commander.incidents.model.answers import ModelAnswers
 
 _SIMULATED_CLOCK = re.compile(r"(?<=:\d\d) simulated time")
 MOST_REMEMBERED = 20

@@ -4,22 +4,23 @@ from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Literal
 
-from ..actions.catalogue import load_catalogue
-from ..agents.event_text.words import ENDED_WORDS
-from ..agents.plan_reason import plan_reason
-from ..consensus.certificate import supporters
-from ..domain.ballot import VOTERS, QuorumRule, SignedBallot, Tally, Voter
-from ..domain.base import Digest, Value
-from ..domain.event import Event, Update
-from ..domain.incident import Incident
-from ..domain.plan import Action, ActionName, Check, CheckOutcome, Plan, Receipt
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from ..domain.texts.reader_zone import local, local_date_time, local_time
-from ..domain.texts.stored_reasons import current_wording
-from ..response.authorisation import no_cure
-from ..response.observe import NO_TELEMETRY, lacked_telemetry
-from .local_times import Verbatim, local_text
+from incident_commander.core.base import Digest, Value
+from incident_commander.core.event import Event, Update
+from incident_commander.core.fixes.ballot import VOTERS, QuorumRule, SignedBallot, Tally, Voter
+from incident_commander.core.fixes.plan import Action, ActionName, Check, CheckOutcome, Plan, Receipt
+from incident_commander.core.incident import Incident
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local, local_date_time, local_time
+from incident_commander.core.texts.stored_reasons import current_wording
+from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.consensus.certificate import supporters
+from incident_commander.incidents.collecting.observe import NO_TELEMETRY, lacked_telemetry
+from incident_commander.incidents.event_text.words import ENDED_WORDS
+from incident_commander.incidents.fixing.authorisation import no_cure
+
+from ..local_times import Verbatim, local_text
 from .timeline import written_by_people
 
 VOTE_STATES = ("for", "other", "abstained", "rejected", "missing")

@@ -5,14 +5,14 @@ import unicodedata
 from collections import Counter
 from typing import Literal
 
-from ..domain.base import Value
-from ..domain.hosts import Permissions
-from ..domain.restore_diffs import find_omissions
-from ..domain.texts import wording as text
-from ..domain.texts.host_texts import managed_file_text, permissions_text
-from ..domain.texts.reader_zone import local_date_time
-from ..domain.texts.unseen_changes import warn_of_unseen_file_change
-from ..response.file_diffs import FileDiff
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.restore_diffs import find_omissions
+from incident_commander.core.hosts import Permissions
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.host_texts import managed_file_text, permissions_text
+from incident_commander.core.texts.reader_zone import local_date_time
+from incident_commander.core.texts.unseen_changes import warn_of_unseen_file_change
+from incident_commander.incidents.collecting.file_diffs import FileDiff
 
 _KINDS: dict[str, Literal["added", "removed"]] = {"+": "added", "-": "removed"}
 _VISIBLE_WHITESPACE = str.maketrans({" ": "\N{MIDDLE DOT}", "\t": "\N{RIGHTWARDS ARROW}"})

@@ -5,19 +5,20 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Literal
 
-from ..agents.event_text.words import prediction_words
-from ..domain.base import Value
-from ..domain.findings import Defect, Evidence, Hypothesis, Prediction, PredictionOutcome
-from ..domain.record import IncidentRecord
-from ..domain.telemetry import Gap, MetricTrace
-from ..domain.texts import wording as text
-from ..domain.texts.diagnosis_texts import changed_subject, changed_values, unconfirmed_title
-from ..domain.texts.messages import some_of
-from ..domain.texts.missing_data import most_important_first
-from ..domain.texts.reader_zone import local, zone_name
-from ..domain.texts.titles import capitalised_title
-from ..domain.texts.wording import one_line
-from .local_times import Verbatim
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import Defect, Evidence, Hypothesis, Prediction, PredictionOutcome
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Gap, MetricTrace
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import changed_subject, changed_values, unconfirmed_title
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.missing_data import most_important_first
+from incident_commander.core.texts.reader_zone import local, zone_name
+from incident_commander.core.texts.titles import capitalised_title
+from incident_commander.core.texts.wording import one_line
+from incident_commander.incidents.event_text.words import prediction_words
+
+from ..local_times import Verbatim
 from .sparklines import Sparkline, sparkline
 
 LARGEST_RATIO = 100

@@ -3,14 +3,15 @@
 from collections.abc import Sequence
 from urllib.parse import urlsplit
 
-from ..domain.base import Value
-from ..domain.reasoning import AiAnswers, Knowledge, Passage
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from ..domain.usage import Usage
-from .ai import BudgetView, budget_view
-from .local_times import Verbatim
-from .usage import IncidentUsage
+from incident_commander.core.base import Value
+from incident_commander.core.llm.requests import AiAnswers, Knowledge, Passage
+from incident_commander.core.llm.usage import Usage
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+
+from ..ai import BudgetView, budget_view
+from ..local_times import Verbatim
+from ..usage import IncidentUsage
 
 MOST_TEXT = 600
 """The maximum number of characters of an answer or passage that a page shows. The timeline has the full text."""

@@ -3,17 +3,18 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from ..agents.event_text.base import capitalised
-from ..agents.event_text.words import label_action, label_words
-from ..analysis.learning.local_weights import MAX_RULES
-from ..domain.base import Value
-from ..domain.labels import CauseLabel, LearnedWeight, LocalWeights, StatedFault
-from ..domain.record import IncidentRecord
-from ..domain.stated_faults import concluded_faults, diagnosed_fault
-from ..domain.texts import wording as text
-from ..domain.texts.model_texts import UNNAMED
-from .local_times import Verbatim
-from .pages.address import incident_href
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.labels import CauseLabel, LearnedWeight, LocalWeights, StatedFault
+from incident_commander.core.diagnosis.stated_faults import concluded_faults, diagnosed_fault
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.model_texts import UNNAMED
+from incident_commander.diagnosis.learning.local_weights import MAX_RULES
+from incident_commander.incidents.event_text.base import capitalised
+from incident_commander.incidents.event_text.words import label_action, label_words
+
+from ..local_times import Verbatim
+from ..pages.address import incident_href
 
 SHOWN_TEACHERS = 3
 """How many incidents are linked for each weight; `GET /api/learning` returns all of them."""

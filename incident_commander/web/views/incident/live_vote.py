@@ -2,12 +2,13 @@
 
 from collections.abc import Sequence
 
-from ..domain.ballot import QuorumRule
-from ..domain.base import Value
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from ..domain.texts.reader_zone import local_date_time
-from ..response.faults import FaultChange, standing
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.ballot import QuorumRule
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local_date_time
+from incident_commander.incidents.voting.faults import FaultChange, standing
+
 from .rounds import RoundView, round_views
 
 

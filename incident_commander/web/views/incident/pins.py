@@ -4,13 +4,14 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import NamedTuple
 
-from ..agents.postmortem.markdown import plain
-from ..domain.pins import Pin
-from ..domain.telemetry import Window
-from ..domain.telemetry_summary import EventKind, Item, LogItem, MetricItem, TelemetrySummary
-from ..domain.texts import wording as text
-from ..domain.texts.reader_zone import local
-from .investigate.plots import line_count
+from incident_commander.core.diagnosis.pins import Pin
+from incident_commander.core.diagnosis.telemetry_summary import EventKind, Item, LogItem, MetricItem, TelemetrySummary
+from incident_commander.core.telemetry import Window
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local
+from incident_commander.incidents.postmortem.markdown import plain
+
+from ..investigate.plots import line_count
 from .timeline import TimelineRow
 
 _MAX_QUOTATION_LENGTH = 600

@@ -3,14 +3,15 @@
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
-from ..agents.event_text.words import ROUND_WORDS
-from ..consensus.faults import DESCRIPTIONS
-from ..domain.ballot import Quarantined, QuorumRule, Voter
-from ..domain.base import Value
-from ..domain.event import Event
-from ..domain.fault import VoterFault
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
+from incident_commander.core.base import Value
+from incident_commander.core.event import Event
+from incident_commander.core.fixes.ballot import Quarantined, QuorumRule, Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.fixes.consensus.faults import DESCRIPTIONS
+from incident_commander.incidents.event_text.words import ROUND_WORDS
+
 from .decision import QuorumView, RejectionRow, VoteRow, quorum_view
 
 FAULT_WORDS: Mapping[VoterFault, str] = {

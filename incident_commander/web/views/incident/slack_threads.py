@@ -9,20 +9,28 @@ from collections.abc import AsyncGenerator
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 
-from ..domain.base import IncidentId, JsonObject, utc_now
-from ..domain.message_text import MessageText
-from ..domain.questions import Exchange, LocalAnswer
-from ..paging.channels import SlackOverHttps, SlackRefused
-from ..paging.channels.slack import Posted
-from ..paging.incident_text import page_of
-from ..response.slack.message import answer_message
-from ..response.slack.threads import Mention, add_waiting, incident_of, link_thread, update_waiting, waiting
-from ..store import Unit, UnknownIncident
-from ..store.upkeep.outage import despite_outages
+from incident_commander.core.base import IncidentId, JsonObject, utc_now
+from incident_commander.core.llm.questions import Exchange, LocalAnswer
+from incident_commander.core.oncall.message_text import MessageText
+from incident_commander.core.store import Unit, UnknownIncident
+from incident_commander.core.store.upkeep.outage import despite_outages
+from incident_commander.incidents.slack.message import answer_message
+from incident_commander.incidents.slack.threads import (
+    Mention,
+    add_waiting,
+    incident_of,
+    link_thread,
+    update_waiting,
+    waiting,
+)
+from incident_commander.oncall.channels import SlackOverHttps, SlackRefused
+from incident_commander.oncall.channels.slack import Posted
+from incident_commander.oncall.incident_text import page_of
+
+from ..limited import record_for_messages
+from ..operations import Operations
+from ..pages.incident.data import IncidentData
 from .conversations import Asker
-from .limited import record_for_messages
-from .operations import Operations
-from .pages.incident_data import IncidentData
 
 LOOK_SECONDS = 0.5
 PAUSE_SECONDS = 1.5

@@ -3,12 +3,13 @@
 from collections.abc import Sequence
 from datetime import timedelta
 
-from ..domain.base import Value
-from ..domain.findings import Evidence
-from ..domain.telemetry import MetricTrace
-from ..domain.texts import wording as text
-from ..response.cited_metrics import cited_metric
-from .charts import Series, draw
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import Evidence
+from incident_commander.core.telemetry import MetricTrace
+from incident_commander.core.texts import wording as text
+from incident_commander.incidents.collecting.cited_metrics import cited_metric
+
+from ..charts import Series, draw
 
 _BEFORE = timedelta(minutes=20)
 """How much of the time before the observation is shown."""

@@ -2,10 +2,10 @@
 
 from typing import Literal
 
-from ..agents.event_text.words import stage_words
-from ..domain.base import Value
-from ..domain.incident import STAGES, Stage
-from ..domain.record import IncidentRecord
+from incident_commander.core.base import Value
+from incident_commander.core.incident import STAGES, Stage
+from incident_commander.core.record import IncidentRecord
+from incident_commander.incidents.event_text.words import stage_words
 
 
 class StageRow(Value):

@@ -6,16 +6,17 @@ from typing import Literal
 
 from pydantic import Field
 
-from ..agents.alert_history import counted_names
-from ..agents.event_text import Tone, event_text
-from ..agents.event_text.incidents import ESCALATED, closing_of
-from ..domain.base import Value
-from ..domain.event import Event, EventKind
-from ..domain.plan import Plan
-from ..domain.record import IncidentRecord
-from ..domain.texts import wording as text
-from ..domain.texts.reader_zone import local
-from .local_times import Verbatim, local_text
+from incident_commander.core.base import Value
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local
+from incident_commander.incidents.event_text import Tone, event_text
+from incident_commander.incidents.event_text.incidents import ESCALATED, closing_of
+from incident_commander.incidents.postmortem.alert_history import counted_names
+
+from ..local_times import Verbatim, local_text
 
 MOST_ROWS = 200
 """The number of recent events that are always shown. Important older events are added, up to about twice this total."""

@@ -3,11 +3,12 @@
 from collections import defaultdict
 from collections.abc import Iterable
 
-from ...domain.alert import Alert
-from ...domain.telemetry import AlertSignal
-from ...domain.telemetry_summary import TelemetrySummary, item_id
-from ...domain.texts import wording as text
-from ...domain.texts.redaction import redact_field
+from incident_commander.core.alert import Alert
+from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary, item_id
+from incident_commander.core.privacy.redaction import redact_field
+from incident_commander.core.telemetry import AlertSignal
+from incident_commander.core.texts import wording as text
+
 from .excerpts import with_short_words
 
 _MAX_CHARACTERS = 140

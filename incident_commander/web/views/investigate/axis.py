@@ -5,10 +5,11 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Self
 
-from ...domain.base import Value
-from ...domain.telemetry import MetricTrace
-from ...domain.telemetry_summary import Item, TelemetrySummary
-from ...domain.texts.reader_zone import local, zone_name
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.telemetry_summary import Item, TelemetrySummary
+from incident_commander.core.telemetry import MetricTrace
+from incident_commander.core.texts.reader_zone import local, zone_name
+
 from ..charts import Tick
 
 MIN_SECONDS = 10

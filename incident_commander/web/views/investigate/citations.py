@@ -7,11 +7,19 @@ different words and perhaps at different times, so they are matched by service a
 import re
 from collections.abc import Iterator, Sequence
 
-from ...domain.base import Value
-from ...domain.model_investigation import Citation, ModelInvestigation
-from ...domain.record import IncidentRecord
-from ...domain.telemetry_summary import EventItem, FactItem, Item, LogItem, MetricItem, TelemetrySummary
-from ...domain.texts import wording as text
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.telemetry_summary import (
+    EventItem,
+    FactItem,
+    Item,
+    LogItem,
+    MetricItem,
+    TelemetrySummary,
+)
+from incident_commander.core.llm.investigation import Citation, ModelInvestigation
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+
 from ..local_times import Verbatim
 from ..model.steps import data_blocks, source_in_words
 from ..model.suggestions import citations_of, key_of

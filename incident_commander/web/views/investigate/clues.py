@@ -1,8 +1,9 @@
 """Describes the first clues of a summary in plain words."""
 
-from ...domain.base import Value
-from ...domain.telemetry_summary import Item, LogItem, MetricItem, TelemetrySummary
-from ...domain.texts import wording as text
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.telemetry_summary import Item, LogItem, MetricItem, TelemetrySummary
+from incident_commander.core.texts import wording as text
+
 from ..local_times import Verbatim
 from .axis import Axis
 from .excerpts import excerpt

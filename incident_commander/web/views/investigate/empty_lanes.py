@@ -1,8 +1,9 @@
 """Says whether a lane is empty because the reader lacks access, nothing was collected, or nothing matches."""
 
-from ...domain.telemetry_summary import ServiceSummary, TelemetrySummary
-from ...domain.texts import wording as text
-from ..pages.telemetry_access import TelemetryAccess
+from incident_commander.core.diagnosis.telemetry_summary import ServiceSummary, TelemetrySummary
+from incident_commander.core.texts import wording as text
+
+from ..pages.incident.telemetry_access import TelemetryAccess
 from .overview import some_names
 from .selection import Selection
 

@@ -2,7 +2,7 @@
 
 import re
 
-from ...domain.texts import wording as text
+from incident_commander.core.texts import wording as text
 
 _MAX_WORD_CHARACTERS, _WORD_START_CHARACTERS = 60, 20
 """The length to which a URL or a path is shortened, and how much of that is taken from its start."""

@@ -4,8 +4,9 @@ import re
 from dataclasses import dataclass
 from statistics import median
 
-from ...domain.telemetry_summary import Item, LogItem, LogLine, MetricItem
-from ...domain.texts.search import matches
+from incident_commander.core.diagnosis.telemetry_summary import Item, LogItem, LogLine, MetricItem
+from incident_commander.core.texts.search import matches
+
 from .axis import Axis
 from .plots import buckets, values_between
 

@@ -5,11 +5,12 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from ...domain.base import Value
-from ...domain.telemetry_summary import Item, MetricItem, TelemetrySummary
-from ...domain.texts import wording as text
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.telemetry_summary import Item, MetricItem, TelemetrySummary
+from incident_commander.core.texts import wording as text
+
 from ..local_times import Verbatim
-from ..pages.telemetry_access import TelemetryAccess
+from ..pages.incident.telemetry_access import TelemetryAccess
 from .axis import Axis
 from .empty_lanes import NOTHING_MATCHES, never_collected, others_hidden, why_hidden, why_nothing_matches
 from .filtering import has_changed, is_in_range, log_matches, mentions, metric_matches

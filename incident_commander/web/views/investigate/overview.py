@@ -3,14 +3,15 @@
 from collections import Counter
 from collections.abc import Sequence
 
-from ...domain.base import Value
-from ...domain.telemetry import Gap
-from ...domain.telemetry_summary import Item, ServiceState, TelemetrySummary
-from ...domain.texts import wording as text
-from ...domain.texts.missing_data import failed_and_unconnected
-from ...domain.texts.stored_reasons import lacks_source
-from ...reasoning.summary.weights import ROUTINE_WEIGHT
-from ..pages.telemetry_access import TelemetryAccess
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.telemetry_summary import Item, ServiceState, TelemetrySummary
+from incident_commander.core.telemetry import Gap
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.missing_data import failed_and_unconnected
+from incident_commander.core.texts.stored_reasons import lacks_source
+from incident_commander.incidents.summaries.content.weights import ROUTINE_WEIGHT
+
+from ..pages.incident.telemetry_access import TelemetryAccess
 from .filtering import has_changed
 
 _MAX_NAMES = 4

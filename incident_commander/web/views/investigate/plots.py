@@ -4,9 +4,10 @@ import math
 from collections.abc import Sequence
 from itertools import groupby
 
-from ...domain.base import Value
-from ...domain.telemetry import MetricTrace
-from ...domain.texts import wording as text
+from incident_commander.core.base import Value
+from incident_commander.core.telemetry import MetricTrace
+from incident_commander.core.texts import wording as text
+
 from .axis import Axis
 
 WIDTH, HEIGHT = 1000, 100

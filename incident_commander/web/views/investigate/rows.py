@@ -2,10 +2,19 @@
 
 import re
 
-from ...domain.base import Value, utc_now
-from ...domain.telemetry import Window
-from ...domain.telemetry_summary import EventItem, EventKind, FactItem, FactOrigin, Item, LogItem, MetricItem
-from ...domain.texts import wording as text
+from incident_commander.core.base import Value, utc_now
+from incident_commander.core.diagnosis.telemetry_summary import (
+    EventItem,
+    EventKind,
+    FactItem,
+    FactOrigin,
+    Item,
+    LogItem,
+    MetricItem,
+)
+from incident_commander.core.telemetry import Window
+from incident_commander.core.texts import wording as text
+
 from ..local_times import Verbatim, local_text
 from .axis import Axis
 from .excerpts import excerpt, with_short_words

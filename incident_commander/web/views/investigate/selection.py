@@ -4,7 +4,8 @@ from dataclasses import dataclass
 from typing import Self
 from urllib.parse import urlencode
 
-from ...domain.telemetry_summary import Item
+from incident_commander.core.diagnosis.telemetry_summary import Item
+
 from ..pages.address import Address
 
 _TARGETS = ("item", "cite", "open")

@@ -2,8 +2,9 @@
 
 from collections.abc import Sequence
 
-from ...domain.base import Value
-from ...domain.telemetry_summary import ServiceSummary, TelemetrySummary
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.telemetry_summary import ServiceSummary, TelemetrySummary
+
 from ..pages.topology import MOST_NODES, Node, TopologyView, laid_out
 from .selection import Selection
 

@@ -2,12 +2,13 @@
 
 from urllib.parse import urlencode
 
-from ...domain.base import Value
-from ...domain.texts import wording as text
-from ...response.summaries.searching import Found, LiveQuery
-from ...telemetry.unconfigured import NoTelemetry
+from incident_commander.core.base import Value
+from incident_commander.core.texts import wording as text
+from incident_commander.incidents.summaries.searching import Found, LiveQuery
+from incident_commander.telemetry.unconfigured import NoTelemetry
+
 from ..pages.address import Address
-from ..pages.incident_data import IncidentData
+from ..pages.incident.data import IncidentData
 from .selection import Selection
 
 _MAX_GAPS = 2

@@ -1,12 +1,13 @@
 """Builds the Investigate tab, and decides whether an incident's page opens with it."""
 
-from ...domain.base import Value
-from ...domain.telemetry_summary import TelemetrySummary
-from ...domain.texts import wording as text
-from ...paging.incident_text import next_step
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
+from incident_commander.core.texts import wording as text
+from incident_commander.oncall.incident_text import next_step
+
 from ..local_times import Verbatim
 from ..pages.address import Address
-from ..pages.incident_data import IncidentData
+from ..pages.incident.data import IncidentData
 from .alert_labels import distinguishing_labels
 from .axis import Axis, AxisView
 from .excerpts import with_short_words

@@ -5,9 +5,10 @@ A live query extends the axis, but reads only some rows again. Without a mark, t
 
 from datetime import UTC, datetime
 
-from ...domain.base import Value
-from ...domain.telemetry import Window
-from ...domain.telemetry_summary import Item
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.telemetry_summary import Item
+from incident_commander.core.telemetry import Window
+
 from .axis import Axis, trace_of
 
 

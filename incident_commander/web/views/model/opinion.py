@@ -2,10 +2,10 @@
 
 from typing import Self
 
-from ...domain.base import Value
-from ...domain.model_investigation import Confidence, Outcome
-from ...domain.model_opinion import Agreement, ModelOpinion
-from ...domain.texts.model_texts import answer_line, opinion_title, suggested_phrase
+from incident_commander.core.base import Value
+from incident_commander.core.llm.investigation import Confidence, Outcome
+from incident_commander.core.llm.opinion import Agreement, ModelOpinion
+from incident_commander.core.texts.model_texts import answer_line, opinion_title, suggested_phrase
 
 
 class OpinionView(Value):

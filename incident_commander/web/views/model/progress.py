@@ -2,9 +2,10 @@
 
 from datetime import datetime, timedelta
 
-from ...domain.model_investigation import MODEL_EVENTS, ModelInvestigation
-from ...domain.record import IncidentRecord
-from ...domain.texts.reader_zone import local, zone_name
+from incident_commander.core.llm.investigation import MODEL_EVENTS, ModelInvestigation
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts.reader_zone import local, zone_name
+
 from .steps import step_lines
 
 LONGEST_SILENCE = timedelta(minutes=10)

@@ -1,8 +1,9 @@
 """Puts the record of each language model into words, for the Results tab and the executive report."""
 
-from ...business.model_record import ModelRecord
-from ...domain.base import Value
-from ...domain.texts import wording as text
+from incident_commander.core.base import Value
+from incident_commander.core.texts import wording as text
+from incident_commander.incidents.impact.model_record import ModelRecord
+
 from ..local_times import Verbatim
 from ..pages.address import incident_href
 

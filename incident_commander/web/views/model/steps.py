@@ -10,9 +10,9 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from ...domain.base import Value
-from ...domain.model_investigation import TOOL_UNAVAILABLE, ModelInvestigation, Step
-from ...domain.texts import wording as text
+from incident_commander.core.base import Value
+from incident_commander.core.llm.investigation import TOOL_UNAVAILABLE, ModelInvestigation, Step
+from incident_commander.core.texts import wording as text
 
 
 class StepLine(Value):

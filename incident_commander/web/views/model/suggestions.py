@@ -4,17 +4,18 @@ import json
 from collections.abc import Iterable
 from datetime import datetime
 
-from ...domain.approval_options import open_options
-from ...domain.base import Value
-from ...domain.model_investigation import Citation, ModelInvestigation, SuggestedCause
-from ...domain.model_proposals import proposal_of, why_not_requested
-from ...domain.plan import Action, Receipt
-from ...domain.record import IncidentRecord
-from ...domain.telemetry_summary import item_id
-from ...domain.texts import wording as text
-from ...domain.texts.fault_texts import cause_phrase
-from ...domain.texts.model_texts import conclusion_text, suggested_phrase
-from ..decision import side_effect
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.telemetry_summary import item_id
+from incident_commander.core.fixes.approval_options import open_options
+from incident_commander.core.fixes.plan import Action, Receipt
+from incident_commander.core.llm.investigation import Citation, ModelInvestigation, SuggestedCause
+from incident_commander.core.llm.proposals import proposal_of, why_not_requested
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.fault_texts import cause_phrase
+from incident_commander.core.texts.model_texts import conclusion_text, suggested_phrase
+
+from ..incident.decision import side_effect
 from ..local_times import ModelText, Verbatim
 from .progress import doing, investigations_at, start_time
 from .steps import source_in_words

@@ -3,12 +3,13 @@
 from datetime import datetime
 from itertools import groupby
 
-from ...domain.base import Value
-from ...domain.model_investigation import ModelInvestigation, Step
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.fault_texts import cause_phrase
-from ...domain.usage import Usage
+from incident_commander.core.base import Value
+from incident_commander.core.llm.investigation import ModelInvestigation, Step
+from incident_commander.core.llm.usage import Usage
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.fault_texts import cause_phrase
+
 from ..local_times import Verbatim
 from ..usage_text import cost_text, tokens_text
 from .progress import doing, investigations_at, start_time

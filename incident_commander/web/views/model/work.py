@@ -2,9 +2,10 @@
 
 from datetime import datetime
 
-from ...domain.base import Value
-from ...domain.record import IncidentRecord
-from ...domain.texts.model_texts import conclusion_text
+from incident_commander.core.base import Value
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts.model_texts import conclusion_text
+
 from .progress import doing, investigations_at
 from .steps import StepLine, step_lines
 from .suggestions import CitedLine, citations_of, cited_lines

@@ -2,12 +2,12 @@
 
 from collections.abc import Sequence
 
-from ...domain.absence import Absence
-from ...domain.base import Value
-from ...paging.on_call.absences.decisions import Decision, Situation
-from ...paging.on_call.absences.requests import Actor
-from ...paging.on_call.absences.shifts import AbsentShift, limits_of, shifts_in
-from ...paging.on_call.absences.stored import StoredAbsence
+from incident_commander.core.base import Value
+from incident_commander.core.oncall.absence import Absence
+from incident_commander.oncall.duty.absences.decisions import Decision, Situation
+from incident_commander.oncall.duty.absences.requests import Actor
+from incident_commander.oncall.duty.absences.shifts import AbsentShift, limits_of, shifts_in
+from incident_commander.oncall.duty.absences.stored import StoredAbsence
 
 MAX_LISTED = 100
 """How many absences one request lists."""

@@ -3,17 +3,17 @@
 from collections.abc import Mapping
 from typing import Literal
 
-from ...domain.base import Value
-from ...domain.texts.messages import as_sentence
-from ...domain.texts.reader_zone import local_time
-from ...paging.channels.addresses import Method
-from ...paging.personal.connecting import provider_templates
-from ...paging.personal.providers import METHODS, MailServer, Provider, TwilioSender
-from ...paging.personal.templates import Template, senders_of
-from ...paging.phone_health import NO_FAILURES, PhoneFailures
-from ...paging.routes.directory import Directory, PagedAddress, Recipient
-from ...paging.template_failures import TemplateFailure
-from ...paging.tested_addresses import TestedAddresses
+from incident_commander.core.base import Value
+from incident_commander.core.texts.messages import as_sentence
+from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.oncall.channels.addresses import Method
+from incident_commander.oncall.personal.connecting import provider_templates
+from incident_commander.oncall.personal.providers import METHODS, MailServer, Provider, TwilioSender
+from incident_commander.oncall.personal.templates import Template, senders_of
+from incident_commander.oncall.phone_health import NO_FAILURES, PhoneFailures
+from incident_commander.oncall.routes.directory import Directory, PagedAddress, Recipient
+from incident_commander.oncall.template_failures import TemplateFailure
+from incident_commander.oncall.tested_addresses import TestedAddresses
 
 METHOD_LABELS: Mapping[Method, str] = {"sms": "Text", "call": "Call", "email": "Email"}
 _TITLES: Mapping[Provider, str] = {"twilio": "Twilio", "mail": "Mail server"}

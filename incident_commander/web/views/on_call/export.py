@@ -7,9 +7,9 @@ from itertools import groupby, pairwise
 
 import icalendar
 
-from ...paging.on_call.roster import OnCall
-from ...paging.schedules.shifts import BEHIND
-from ...paging.schedules.turns import Turn
+from incident_commander.oncall.duty.roster import OnCall
+from incident_commander.oncall.schedules.shifts import BEHIND
+from incident_commander.oncall.schedules.turns import Turn
 
 EXPORTED = timedelta(days=90)
 """How far into the future shifts are exported. Schedules that are imported from calendars cover a shorter period."""

@@ -3,17 +3,17 @@
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 
-from ...domain.base import Value
-from ...domain.texts.messages import some_of
-from ...domain.texts.reader_zone import local_time
-from ...domain.texts.wording import counted
-from ...ingest.opsgenie.alerts import INTEGRATION
-from ...ingest.opsgenie.definitions import Definition, definition_of
-from ...ingest.opsgenie.imported_heartbeats import heartbeats_by_name, imported_heartbeats
-from ...onboarding.importing.conversion.heartbeats import ping_path
-from ...onboarding.importing.report import FindingGroup, Report
-from ...onboarding.importing.stored import last_import
-from ...store import Database, Heartbeat
+from incident_commander.alerts.opsgenie.alerts import INTEGRATION
+from incident_commander.alerts.opsgenie.definitions import Definition, definition_of
+from incident_commander.alerts.opsgenie.imported_heartbeats import heartbeats_by_name, imported_heartbeats
+from incident_commander.core.base import Value
+from incident_commander.core.store import Database, Heartbeat
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.core.texts.wording import counted
+from incident_commander.oncall.importing.conversion.heartbeats import ping_path
+from incident_commander.oncall.importing.report import FindingGroup, Report
+from incident_commander.oncall.importing.stored import last_import
 
 MAX_LISTED = 100
 """How many differences, warnings, changes to confirm or heartbeats the page lists."""

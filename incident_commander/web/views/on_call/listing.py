@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from math import ceil
 from typing import Literal
 
-from ...paging.routes.routing_file import RoutingFile
+from incident_commander.oncall.routes.routing_file import RoutingFile
 
 Section = Literal["schedules", "routes", "people", "teams", "channels"]
 SECTIONS: Mapping[str, tuple[Section, ...]] = {

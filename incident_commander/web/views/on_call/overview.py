@@ -6,24 +6,25 @@ from urllib.parse import urlencode
 
 from pydantic import Field
 
-from ...agents.event_text import event_text
-from ...domain.base import UtcDatetime, Value
-from ...domain.event import INSTALLATION, EventKind
-from ...domain.override import Override
-from ...domain.texts.messages import as_sentence
-from ...paging.on_call.backups import missing_backups
-from ...paging.on_call.outlook import Outlook, snapshot
-from ...paging.on_call.roster import WEEK, OnCall
-from ...paging.on_call.subscriptions import SubscriptionKeys, subscription_keys
-from ...paging.on_call.threads import computed
-from ...paging.phone_health import describe_failures
-from ...paging.routes.doubtful_numbers import describe_doubtful_numbers
-from ...paging.routes.routing import Routing
-from ...paging.routes.unconnected import unconnected_warning
-from ...paging.schedules.model import Schedule
-from ...paging.schedules.shifts import AHEAD
-from ...paging.service import Notifications
-from ...store import Database
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.event import INSTALLATION, EventKind
+from incident_commander.core.oncall.override import Override
+from incident_commander.core.store import Database
+from incident_commander.core.texts.messages import as_sentence
+from incident_commander.incidents.event_text import event_text
+from incident_commander.oncall.duty.backups import missing_backups
+from incident_commander.oncall.duty.outlook import Outlook, snapshot
+from incident_commander.oncall.duty.roster import WEEK, OnCall
+from incident_commander.oncall.duty.subscriptions import SubscriptionKeys, subscription_keys
+from incident_commander.oncall.duty.threads import computed
+from incident_commander.oncall.phone_health import describe_failures
+from incident_commander.oncall.routes.doubtful_numbers import describe_doubtful_numbers
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.oncall.routes.unconnected import unconnected_warning
+from incident_commander.oncall.schedules.model import Schedule
+from incident_commander.oncall.schedules.shifts import AHEAD
+from incident_commander.oncall.service import Notifications
+
 from .listing import Listing, Section
 
 SUBSCRIPTION_PATH = "/api/on-call/subscription.ics"

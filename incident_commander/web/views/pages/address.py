@@ -7,10 +7,10 @@ from datetime import UTC, timedelta, tzinfo
 from typing import Literal, Self, get_args
 from urllib.parse import quote, unquote, urlencode
 
-from ...domain.alert import SEVERITIES
-from ...domain.incident import Incident
-from ...domain.log_access import LogAccess
-from ...store.incident_list import GROUPS, Sorting
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.incident import Incident
+from incident_commander.core.privacy.log_access import LogAccess
+from incident_commander.core.store.repositories.incident_list import GROUPS, Sorting
 
 Page = Literal["list", "incident", "automation", "practice", "system", "other"]
 

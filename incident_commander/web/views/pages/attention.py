@@ -1,8 +1,9 @@
 """Finds the announcement that every page shows: the newest incident or the newest approval request."""
 
-from ...domain.base import Value
-from ...store import Unit
-from ...store.incident_list import Moment
+from incident_commander.core.base import Value
+from incident_commander.core.store import Unit
+from incident_commander.core.store.repositories.incident_list import Moment
+
 from ..local_times import Verbatim
 from .address import incident_href, is_within
 

@@ -3,17 +3,18 @@
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from ...domain.alert import is_worse
-from ...domain.base import Fingerprint, IncidentId, Value
-from ...domain.incident import Incident
-from ...domain.texts import wording as text
-from ...domain.texts.messages import some_of
-from ...ingest.start import Onset, common_start
-from ...paging.silences import moment
-from ...response.people.permission import incident_named
-from ...store import Unit
-from ...store.incident_list import GROUPS, Filters
-from ..alerts import day_and_time
+from incident_commander.alerts.grouping.start import Onset, common_start
+from incident_commander.core.alert import is_worse
+from incident_commander.core.base import Fingerprint, IncidentId, Value
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Unit
+from incident_commander.core.store.repositories.incident_list import GROUPS, Filters
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.messages import some_of
+from incident_commander.incidents.people.permission import incident_named
+from incident_commander.oncall.silences import moment
+
+from ..incident.alerts import day_and_time
 from ..local_times import Verbatim
 
 MOST_SHOWN = 8

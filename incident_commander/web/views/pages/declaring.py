@@ -2,12 +2,13 @@
 
 from pydantic import ValidationError
 
-from ...domain.alert import URGENT, is_worse
-from ...domain.incident import IncidentStatus
-from ...ingest.declared import declared_alert
-from ...paging.decisions.outlook import Outlook, outlook_of_new
-from ...paging.silences import active_silences
-from ...response.declaring import Declaration
+from incident_commander.alerts.declared import declared_alert
+from incident_commander.core.alert import URGENT, is_worse
+from incident_commander.core.incident import IncidentStatus
+from incident_commander.incidents.people.declaring import Declaration
+from incident_commander.oncall.decisions.outlook import Outlook, outlook_of_new
+from incident_commander.oncall.silences import active_silences
+
 from ..limited import Within
 from ..operations import Operations
 

@@ -3,22 +3,23 @@
 from datetime import datetime, timedelta
 from typing import Literal
 
-from ...domain.base import Value
-from ...domain.findings import Diagnosis
-from ...domain.incident import Stage
-from ...domain.record import IncidentRecord
-from ...domain.telemetry import MetricTrace, Snapshot
-from ...domain.texts import wording as text
-from ...domain.texts.missing_data import missing_data
-from ...domain.texts.stored_reasons import current_wording
-from ...domain.texts.titles import capitalised_title, diagnosis_title
-from ...domain.times import incident_times
-from ...practice.demo import newest_demo
-from ...response.snapshots import load_alerted
-from ...store import Unit
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.incident import Stage
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Unit
+from incident_commander.core.telemetry import MetricTrace, Snapshot
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.stored_reasons import current_wording
+from incident_commander.core.texts.titles import capitalised_title, diagnosis_title
+from incident_commander.core.times import incident_times
+from incident_commander.demo.runs.demo import newest_demo
+from incident_commander.incidents.collecting.snapshots import load_alerted
+
 from ..charts import ChartView, Tick
 from .address import incident_href
-from .plots import plots
+from .incident.plots import plots
 
 SHOWN_FOR = timedelta(minutes=10)
 """How long a finished demo stays on /ops, measured from its start."""

@@ -2,21 +2,22 @@
 
 import re
 
-from ...analysis.call_graph import mentioned
-from ...analysis.vocabulary import word_set
-from ...domain.base import ServiceName
-from ...domain.findings import Anomaly, ChangedMetric, Diagnosis
-from ...domain.model_investigation import SuggestedCause
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import evidence_statement, place_text
-from ...domain.texts.missing_data import missing_data
-from ...domain.texts.model_texts import suggested_phrase, without_untrusted_name
-from ...domain.texts.titles import diagnosis_title
-from ...domain.texts.wording import one_line
-from ...paging.incident_text import cause_lines
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Anomaly, ChangedMetric, Diagnosis
+from incident_commander.core.llm.investigation import SuggestedCause
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import evidence_statement, place_text
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.model_texts import suggested_phrase, without_untrusted_name
+from incident_commander.core.texts.titles import diagnosis_title
+from incident_commander.core.texts.wording import one_line
+from incident_commander.diagnosis.call_graph import mentioned
+from incident_commander.diagnosis.vocabulary import word_set
+from incident_commander.oncall.incident_text import cause_lines
+
 from ..model.suggestions import is_cause_settled
-from .incident_data import IncidentData
+from .incident.data import IncidentData
 
 MOST_SERVICES = 5
 _ABOUT_HEALTH = re.compile(

@@ -7,14 +7,15 @@ from itertools import takewhile
 from math import ceil
 from typing import NamedTuple, cast
 
-from ...domain.alert import URGENT
-from ...domain.base import Value
-from ...domain.incident import Incident
-from ...domain.record import IncidentRecord
-from ...domain.texts.reader_zone import local, zone_name
-from ...domain.times import START_KINDS, incident_times
-from ...store import Unit
-from ...store.incident_list import GROUPS, Filters, Group, Moment, Responder, Sorting
+from incident_commander.core.alert import URGENT
+from incident_commander.core.base import Value
+from incident_commander.core.incident import Incident
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Unit
+from incident_commander.core.store.repositories.incident_list import GROUPS, Filters, Group, Moment, Responder, Sorting
+from incident_commander.core.texts.reader_zone import local, zone_name
+from incident_commander.core.times import START_KINDS, incident_times
+
 from .address import PATHS, PERIODS, Address
 from .incident_row import ENDINGS, GROUP_NAMES, IncidentRow, incident_row, incident_rows, with_alerts
 

@@ -3,23 +3,24 @@
 import re
 from collections.abc import Sequence
 
-from ...business.facts import ending_of
-from ...domain.alert import Alert
-from ...domain.base import IncidentId, Value
-from ...domain.event import Event, EventKind
-from ...domain.findings import Diagnosis
-from ...domain.incident import Incident, Stage
-from ...domain.record import IncidentRecord
-from ...domain.texts.messages import some_of
-from ...domain.texts.model_texts import answer_line
-from ...domain.texts.reader_zone import local_time
-from ...domain.texts.titles import capitalised_title
-from ...domain.times import START_KINDS, incident_times
-from ...store import Unit
-from ...store.incident_list import Group
-from ...store.model_opinions import readable_opinions
-from ...store.search.finding import is_label, search_words
-from ...store.search.words import folded, indexed, terms
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.incident import Incident, Stage
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Unit
+from incident_commander.core.store.repositories.incident_list import Group
+from incident_commander.core.store.repositories.model_opinions import readable_opinions
+from incident_commander.core.store.search.finding import is_label, search_words
+from incident_commander.core.store.search.words import folded, indexed, terms
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.model_texts import answer_line
+from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.core.texts.titles import capitalised_title
+from incident_commander.core.times import START_KINDS, incident_times
+from incident_commander.incidents.impact.facts import ending_of
+
 from ..local_times import Verbatim, local_text
 
 GROUP_NAMES: dict[Group, str] = {

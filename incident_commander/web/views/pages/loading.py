@@ -6,30 +6,31 @@ from datetime import UTC, datetime, tzinfo
 
 from cachetools import LRUCache
 
-from ...actions.kill_switch import kill_switch
-from ...backtest.folder import UnknownBacktest
-from ...domain.base import IncidentId
-from ...domain.event import AgentRun
-from ...domain.log_access import LogAccess, current_log_access, limit_logs_to
-from ...domain.manual import Silence
-from ...domain.texts.reader_zone import reader_zone
-from ...paging.silenced import silence_warning
-from ...paging.silences import moment, silences
-from ...replay.recording import UnreadableRecording
-from ...response.people.action_items import action_items
-from ...store import UnknownIncident
-from ...store.incident_list import GROUPS, Filters
-from ...store.trial_mode import active_trial_mode
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import AgentRun
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.privacy.log_access import LogAccess, current_log_access, limit_logs_to
+from incident_commander.core.store import UnknownIncident
+from incident_commander.core.store.repositories.incident_list import GROUPS, Filters
+from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+from incident_commander.core.texts.reader_zone import reader_zone
+from incident_commander.demo.replay.recording import UnreadableRecording
+from incident_commander.fixes.policy.kill_switch import kill_switch
+from incident_commander.incidents.backtest.folder import UnknownBacktest
+from incident_commander.incidents.people.action_items import action_items
+from incident_commander.oncall.silenced import silence_warning
+from incident_commander.oncall.silences import moment, silences
+
 from ..ai import AiState, ai_view
 from ..backtest import backtest_views, shadow_view
 from ..board import AGENT_RUNS, agent_row
+from ..dashboard.loading import Dashboard
 from ..dashboard.people import responder_of
-from ..dashboard.reading import Dashboard
-from ..insights import insights_view
+from ..incident.insights import insights_view
+from ..incident.learning import learning_view
 from ..investigate.clues import clue_rows
 from ..investigate.selection import Selection
 from ..investigate.tab import precedence
-from ..learning import learning_view
 from ..limited import Within, record_within
 from ..local_times import with_local_times
 from ..memory import memory_views
@@ -45,15 +46,15 @@ from .address import BACKTEST, OF_PERIOD, RECORDING, Address, incident_href, is_
 from .attention import News, newest_news
 from .demo import demo_views
 from .hidden import describe_hidden
-from .incident import top_view
-from .incident_data import IncidentData
+from .incident.data import IncidentData
+from .incident.page import top_view
+from .incident.postmortem import postmortem_view
+from .incident.responders import responders_view
+from .incident.tabs import selected_tab
 from .incident_list import incident_list
 from .incident_row import IncidentRow, incident_rows
-from .postmortem import postmortem_view
-from .responders import responders_view
 from .results import period_tab
 from .risks import Risks
-from .tabs import selected_tab
 
 _RECENT = 30
 _MAX_DASHBOARDS = 200

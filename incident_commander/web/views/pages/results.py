@@ -3,9 +3,10 @@
 from datetime import UTC, datetime
 from urllib.parse import urlencode
 
-from ...business.periods import ALL, BadPeriod, Period, period_of
-from ...domain.texts import wording as text
-from ...store.manual_changes import NotPossible
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.texts import wording as text
+from incident_commander.incidents.impact.periods import ALL, BadPeriod, Period, period_of
+
 from ..markdown import as_html_around_figure
 from ..model.record import model_record_row
 from ..operations import Operations

@@ -7,18 +7,19 @@ from functools import partial
 
 import numpy as np
 
-from ...analysis.risks import headline
-from ...domain.base import Value
-from ...domain.concealment import conceal_risk
-from ...domain.incident import Incident
-from ...domain.plan import Action
-from ...domain.risk import Risk, TrackedRisk
-from ...domain.texts import wording as text
-from ...domain.texts.reader_zone import local, local_time, zone_name
-from ...domain.time_slices import in_slices
-from ...risks.listing import one_per_resource
-from ...risks.service import ScanSource
-from ...store.risks import open_risks
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.risk import Risk, TrackedRisk
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.incident import Incident
+from incident_commander.core.privacy.concealment import conceal_risk
+from incident_commander.core.store.repositories.risks import open_risks
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local, local_time, zone_name
+from incident_commander.core.utilities.time_slices import in_slices
+from incident_commander.diagnosis.risks import headline
+from incident_commander.incidents.risks.listing import one_per_resource
+from incident_commander.incidents.risks.service import ScanSource
+
 from ..charts import HEIGHT, WIDTH, ChartView, Curve, Row, Series, Tick, draw
 from ..operations import Operations
 from .address import MORE_RISKS, Address, incident_href

@@ -4,11 +4,11 @@ from collections.abc import Collection, Mapping
 
 from pydantic import ValidationError
 
-from ...domain.texts import wording as text
-from ...domain.texts.messages import as_sentence
-from ...paging.silenced import covered_alerts
-from ...paging.silences import SilencedAlerts
-from ...store import Database
+from incident_commander.core.store import Database
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.messages import as_sentence
+from incident_commander.oncall.silenced import covered_alerts
+from incident_commander.oncall.silences import SilencedAlerts
 
 MOST_LISTED = 6
 

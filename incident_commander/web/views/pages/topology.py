@@ -3,10 +3,10 @@
 from collections.abc import Container, Sequence
 from typing import Literal
 
-from ...domain.base import Value
-from ...domain.record import IncidentRecord
-from ...domain.texts.diagnosis_texts import unconfirmed_title
-from ...domain.texts.titles import diagnosis_title
+from incident_commander.core.base import Value
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts.diagnosis_texts import unconfirmed_title
+from incident_commander.core.texts.titles import diagnosis_title
 
 MOST_NODES, MOST_COLUMNS = 10, 5
 _NODE_WIDTH = 0.78

@@ -4,18 +4,18 @@ import math
 from collections.abc import Iterator
 from itertools import combinations
 
-from ...agents.event_text.words import stage_words
-from ...business.cost import cumulative_usd, prices_needed, total_usd
-from ...domain.ballot import VOTERS, Judgement, Voter
-from ...domain.base import UtcDatetime, Value
-from ...domain.incident import STAGES
-from ...domain.practice import Course
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.reader_zone import local_time
-from ...domain.texts.titles import hypothesis_title
-from ...domain.times import incident_times
-from ...replay.recording import Recording
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.fixes.ballot import VOTERS, Judgement, Voter
+from incident_commander.core.incident import STAGES
+from incident_commander.core.practice import Course
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.core.texts.titles import hypothesis_title
+from incident_commander.core.times import incident_times
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.incidents.event_text.words import stage_words
+from incident_commander.incidents.impact.cost import cumulative_usd, prices_needed, total_usd
 
 
 class DurationRow(Value):

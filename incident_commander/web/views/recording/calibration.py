@@ -2,11 +2,17 @@
 
 from pathlib import Path
 
-from ...analysis.learning.calibration import Band, Reliability
-from ...analysis.learning.calibration_report import COMMAND, REPORT, SourceReport, UnreadableReport, load_report
-from ...domain.base import Value
-from ...domain.texts import wording as text
-from ...domain.texts.reader_zone import local_date_time
+from incident_commander.core.base import Value
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local_date_time
+from incident_commander.diagnosis.learning.calibration import Band, Reliability
+from incident_commander.diagnosis.learning.calibration_report import (
+    COMMAND,
+    REPORT,
+    SourceReport,
+    UnreadableReport,
+    load_report,
+)
 
 
 class HeldBand(Value):

@@ -5,9 +5,9 @@ fault "bad deployment" with a tiny probability. That entry does not clear the de
 which the deployment could have done harm.
 """
 
-from ...agents.event_text.words import hypothesis_heading
-from ...domain.findings import Diagnosis, Hypothesis
-from ...domain.texts.fault_texts import cause_phrase
+from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
+from incident_commander.core.texts.fault_texts import cause_phrase
+from incident_commander.incidents.event_text.words import hypothesis_heading
 
 
 def cause_heading(hypothesis: Hypothesis, diagnosis: Diagnosis) -> str:

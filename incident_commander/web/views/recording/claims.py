@@ -3,16 +3,17 @@
 from collections.abc import Iterator
 from typing import Literal
 
-from ...agents.event_text import event_text
-from ...domain.base import Value
-from ...domain.findings import Anomaly, Prediction
-from ...domain.incident import Stage
-from ...domain.plan import Plan
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.reader_zone import local, local_time, zone_name
-from ..decision import check_rows, plan_rows, quorum_view
-from ..findings import prediction_rows
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import Anomaly, Prediction
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.incident import Stage
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local, local_time, zone_name
+from incident_commander.incidents.event_text import event_text
+
+from ..incident.decision import check_rows, plan_rows, quorum_view
+from ..incident.findings import prediction_rows
 from .cause_names import cause_heading
 from .rule import rule_of
 

@@ -1,12 +1,13 @@
 """The messages of a recorded response: their recipients, times and channels. Also includes the postmortem."""
 
-from ...agents.event_text import event_text
-from ...domain.base import Digest, Value
-from ...domain.event import Event, Update
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.reader_zone import local_time
-from ...replay.recording import Recording
+from incident_commander.core.base import Digest, Value
+from incident_commander.core.event import Event, Update
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.incidents.event_text import event_text
+
 from .producers import ProducerRow, producer_row
 
 _AUDIENCES = {

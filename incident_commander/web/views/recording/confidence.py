@@ -3,17 +3,18 @@
 import math
 from collections.abc import Iterator, Sequence
 
-from ...agents.diagnosis import CONFIRMED, LIKELY
-from ...agents.event_text.words import cause_title, stage_words
-from ...analysis.learning.calibration import wilson_interval
-from ...domain.base import Value
-from ...domain.event import AgentRun
-from ...domain.findings import Diagnosis, Hypothesis
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.reader_zone import local_date_time
-from ...replay.recording import Recording
-from ..findings import GapRow, PredictionRow, gap_rows, prediction_rows, times_text
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
+from incident_commander.core.event import AgentRun
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local_date_time
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.diagnosis.learning.calibration import wilson_interval
+from incident_commander.fixes.agents.diagnosis import CONFIRMED, LIKELY
+from incident_commander.incidents.event_text.words import cause_title, stage_words
+
+from ..incident.findings import GapRow, PredictionRow, gap_rows, prediction_rows, times_text
 from .cause_names import cause_heading, cause_in_sentence
 from .claims import interval_text
 

@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 from typing import Literal
 
-from ...domain.base import Value
-from ...domain.texts import wording as text
-from ...domain.usage import AiService, ReasoningTask, Usage
-from ...replay.recording import Recording
+from incident_commander.core.base import Value
+from incident_commander.core.llm.usage import AiService, ReasoningTask, Usage
+from incident_commander.core.texts import wording as text
+from incident_commander.demo.replay.recording import Recording
 
 Origin = Literal["recorded", "emulated", "local", "failed", "unused"]
 

@@ -2,18 +2,19 @@
 
 from collections.abc import Iterator, Mapping
 
-from ...agents.event_text import event_text
-from ...agents.event_text.words import disagreement_words
-from ...agents.preference import INDISTINGUISHABLE
-from ...domain.ballot import VOTERS, Judgement, QuorumRule, Voter
-from ...domain.base import Digest, Value
-from ...domain.event import EventKind
-from ...domain.plan import Plan
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.reader_zone import local_date_time
-from ...replay.recording import Recording
-from ..decision import (
+from incident_commander.core.base import Digest, Value
+from incident_commander.core.event import EventKind
+from incident_commander.core.fixes.ballot import VOTERS, Judgement, QuorumRule, Voter
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local_date_time
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.fixes.agents.preference import INDISTINGUISHABLE
+from incident_commander.incidents.event_text import event_text
+from incident_commander.incidents.event_text.words import disagreement_words
+
+from ..incident.decision import (
     ActionView,
     CheckRow,
     PlanRow,
@@ -24,7 +25,7 @@ from ..decision import (
     plan_rows,
     quorum_view,
 )
-from ..timeline import TimelineRow, timeline_row
+from ..incident.timeline import TimelineRow, timeline_row
 from .producers import ProducerRow, producer_row
 from .rule import rule_of
 

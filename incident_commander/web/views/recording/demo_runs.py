@@ -14,11 +14,12 @@ from typing import TypeVar
 
 from pydantic import ValidationError
 
-from ...domain.ballot import Voter
-from ...domain.fault import VoterFault
-from ...replay.recording import Recording, UnreadableRecording, load_recording
-from ...sandbox.assumptions import assume, load_assumptions
-from ...sandbox.scenarios import scenario_named
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.demo.replay.recording import Recording, UnreadableRecording, load_recording
+from incident_commander.demo.simulator.assumptions import assume, load_assumptions
+from incident_commander.demo.simulator.scenarios import scenario_named
+
 from ..progress import Progress
 
 T = TypeVar("T")
@@ -211,7 +212,7 @@ def _start(
     # The server's own settings are for its own database and users.
     environment = {name: value for name, value in os.environ.items() if not name.startswith("IC_")}
     environment |= services or {}
-    environment |= {"TMPDIR": str(folder), "PYTHONPATH": str(Path(__file__).parents[3])}
+    environment |= {"TMPDIR": str(folder), "PYTHONPATH": str(Path(__file__).parents[4])}
     with (folder / STDERR).open("wb") as errors:
         # Not asyncio's: when cancelled while it starts a process, it can wait for that process forever.
         process = subprocess.Popen(

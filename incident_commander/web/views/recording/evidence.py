@@ -4,17 +4,18 @@ import math
 from collections.abc import Iterable
 from datetime import timedelta
 
-from ...agents.plan_reason import plan_reason
-from ...domain.alert import Alert
-from ...domain.ballot import Judgement, SignedBallot
-from ...domain.base import Value
-from ...domain.findings import Anomaly, Evidence, Hypothesis, Prediction
-from ...domain.plan import Check, Plan
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.reader_zone import local_time
-from ...replay.recording import Recording
-from ..sparklines import Sparkline, sparkline
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import Anomaly, Evidence, Hypothesis, Prediction
+from incident_commander.core.fixes.ballot import Judgement, SignedBallot
+from incident_commander.core.fixes.plan import Check, Plan
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.fixes.agents.plan_reason import plan_reason
+
+from ..incident.sparklines import Sparkline, sparkline
 from .claims import interval_text
 from .producers import ProducerRow, producer_row
 from .traces import TraceView, trace_view

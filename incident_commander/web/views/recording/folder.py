@@ -7,11 +7,12 @@ from pathlib import Path
 
 from pydantic import Field
 
-from ...domain.base import UtcDatetime, Value
-from ...domain.findings import Verdict
-from ...domain.incident import IncidentStatus
-from ...replay.recording import Recording, UnreadableRecording, load_recording
-from ..insights import answering
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.diagnosis.findings import Verdict
+from incident_commander.core.incident import IncidentStatus
+from incident_commander.demo.replay.recording import Recording, UnreadableRecording, load_recording
+
+from ..incident.insights import answering
 
 SUFFIX = ".json"
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,99}")

@@ -1,10 +1,10 @@
 """The methods that produced each actor's statements in a recording."""
 
-from ...domain.base import Value
-from ...domain.event import Actor
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...replay.recording import Producer, Recording
+from incident_commander.core.base import Value
+from incident_commander.core.event import Actor
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.demo.replay.recording import Producer, Recording
 
 
 class ProducerRow(Value):

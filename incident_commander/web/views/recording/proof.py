@@ -5,16 +5,17 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import Literal
 
-from ...agents.event_text.words import disagreement_words
-from ...consensus.examination import examine
-from ...domain.ballot import Certificate
-from ...domain.base import Value
-from ...domain.event import Event
-from ...domain.plan import Plan
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...replay.recording import Recording
-from ...store.chain import GENESIS, event_hash
+from incident_commander.core.base import Value
+from incident_commander.core.event import Event
+from incident_commander.core.fixes.ballot import Certificate
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store.chain import GENESIS, event_hash
+from incident_commander.core.texts import wording as text
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.fixes.consensus.examination import examine
+from incident_commander.incidents.event_text.words import disagreement_words
+
 from .tampering import Change, Subject, Tampering, tampered
 
 _SHOWN = 12

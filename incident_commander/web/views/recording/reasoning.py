@@ -2,15 +2,16 @@
 
 from collections.abc import Callable
 
-from ...agents.event_text.words import stage_words
-from ...domain.base import Value
-from ...domain.event import AgentRun, Event, EventKind
-from ...domain.incident import STAGES, Stage
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.reader_zone import local_time
-from ...replay.recording import Recording
-from ..timeline import timeline_row
+from incident_commander.core.base import Value
+from incident_commander.core.event import AgentRun, Event, EventKind
+from incident_commander.core.incident import STAGES, Stage
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.incidents.event_text.words import stage_words
+
+from ..incident.timeline import timeline_row
 from .claims import ClaimRow, alert_claims, stage_claims
 from .producers import ProducerRow, producer_row
 

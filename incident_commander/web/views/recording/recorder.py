@@ -11,32 +11,33 @@ from pathlib import Path
 
 from pydantic import TypeAdapter
 
-from ...agents.case import Case
-from ...consensus.rule import rule
-from ...domain.ballot import Voter
-from ...domain.base import RunId, Value
-from ...domain.event import INSTALLATION, Actor, Event
-from ...domain.fault import VoterFault
-from ...domain.files.toml import read_toml
-from ...domain.incident import Incident
-from ...domain.provenance import Provenance
-from ...domain.record import IncidentRecord
-from ...domain.release import RELEASE
-from ...domain.telemetry import MetricSeries, Window
-from ...domain.telemetry_summary import TelemetrySummary
-from ...replay.metric_traces import kept_traces
-from ...replay.recording import AssumedFigure, Producer, Recording
-from ...replay.run_report import RunReport
-from ...response.observe import LOOKBACK
-from ...response.stage_context import load_record
-from ...response.stages import Stages
-from ...response.summaries.making import for_recording, summary_of
-from ...sandbox import Assumptions, PracticeCompany, load_assumptions
-from ...sandbox.scenarios import Scenario, scenario_named
-from ...store import Database
+from incident_commander.core.base import RunId, Value
+from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
+from incident_commander.core.event import INSTALLATION, Actor, Event
+from incident_commander.core.files.toml import read_toml
+from incident_commander.core.fixes.ballot import Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.incident import Incident
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.release import RELEASE
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import MetricSeries, Window
+from incident_commander.demo.replay.metric_traces import kept_traces
+from incident_commander.demo.replay.recording import AssumedFigure, Producer, Recording
+from incident_commander.demo.replay.run_report import RunReport
+from incident_commander.demo.simulator import Assumptions, PracticeCompany, load_assumptions
+from incident_commander.demo.simulator.scenarios import Scenario, scenario_named
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.incidents.collecting.observe import LOOKBACK
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.incidents.stages import Stages
+from incident_commander.incidents.summaries.making import for_recording, summary_of
+
+from ..incident.rounds import round_views
 from ..operations import Operations
 from ..progress import VOTING, Progress, Step, begun, told
-from ..rounds import round_views
 from .producers import asked_by
 
 PATIENCE_SECONDS = 240.0

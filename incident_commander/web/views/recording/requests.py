@@ -2,8 +2,8 @@
 
 from collections.abc import Sequence
 
-from ...domain.base import Value
-from ...domain.usage import ReasoningTask, Usage
+from incident_commander.core.base import Value
+from incident_commander.core.llm.usage import ReasoningTask, Usage
 
 _REQUESTS: dict[ReasoningTask, tuple[str, str, str]] = {
     "classify": ("Estimates the severity.", "Converse", "the alerts and the abnormal metrics"),

@@ -1,8 +1,8 @@
 """Finds the quorum rule that was used to count a recorded round."""
 
-from ...consensus.rule import rule as installed_rule
-from ...domain.ballot import QuorumRule
-from ...domain.record import IncidentRecord
+from incident_commander.core.fixes.ballot import QuorumRule
+from incident_commander.core.record import IncidentRecord
+from incident_commander.fixes.consensus.rule import rule as installed_rule
 
 
 def rule_of(record: IncidentRecord) -> QuorumRule:

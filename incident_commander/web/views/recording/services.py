@@ -2,12 +2,13 @@
 
 from collections.abc import Iterator, Sequence
 
-from ...domain.base import Value
-from ...domain.reasoning import AiAnswers, Suspicion
-from ...domain.texts import wording as text
-from ...domain.usage import ENDPOINT_KINDS, ReasoningTask, Usage
-from ...replay.recording import Recording
-from ..insights import InsightRow, answered_by, insight_rows, short
+from incident_commander.core.base import Value
+from incident_commander.core.llm.requests import AiAnswers, Suspicion
+from incident_commander.core.llm.usage import ENDPOINT_KINDS, ReasoningTask, Usage
+from incident_commander.core.texts import wording as text
+from incident_commander.demo.replay.recording import Recording
+
+from ..incident.insights import InsightRow, answered_by, insight_rows, short
 from ..model.trace import TraceRow, trace_rows, without_trace
 from ..usage_text import cost_text, tokens_text
 from .requests import RequestRow, request_rows

@@ -3,13 +3,14 @@
 from collections import Counter
 from collections.abc import Sequence
 
-from ...domain.base import Value
-from ...domain.texts import wording as text
-from ...domain.texts.reader_zone import local_date_time
-from ...domain.usage import ENDPOINT_KINDS
-from ...replay.recording import Recording
-from ..insights import answering
-from ..rounds import FAULT_WORDS
+from incident_commander.core.base import Value
+from incident_commander.core.llm.usage import ENDPOINT_KINDS
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local_date_time
+from incident_commander.demo.replay.recording import Recording
+
+from ..incident.insights import answering
+from ..incident.rounds import FAULT_WORDS
 from .producers import ProducerRow, producer_rows
 
 

@@ -3,10 +3,10 @@
 from dataclasses import dataclass, replace
 from typing import Literal, get_args
 
-from ...domain.ballot import Certificate
-from ...domain.base import Value
-from ...domain.event import Event
-from ...domain.plan import Plan
+from incident_commander.core.base import Value
+from incident_commander.core.event import Event
+from incident_commander.core.fixes.ballot import Certificate
+from incident_commander.core.fixes.plan import Plan
 
 Tampering = Literal["ballot", "plan", "event"]
 TAMPERINGS: tuple[Tampering, ...] = get_args(Tampering)

@@ -3,11 +3,11 @@
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 
-from ...domain.base import UtcDatetime, Value
-from ...domain.record import IncidentRecord
-from ...domain.telemetry import MetricTrace
-from ...domain.texts import wording as text
-from ...replay.recording import Recording
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import MetricTrace
+from incident_commander.core.texts import wording as text
+from incident_commander.demo.replay.recording import Recording
 
 _BEFORE, _AFTER = timedelta(minutes=20), timedelta(minutes=5)
 """The margins before the first marked moment, and after the incident's end or last mark, whichever is later."""

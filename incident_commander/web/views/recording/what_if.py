@@ -2,19 +2,20 @@
 
 from collections.abc import Collection, Mapping, Sequence
 
-from ...agents.event_text.words import ROUND_WORDS
-from ...consensus.faults import DESCRIPTIONS
-from ...consensus.quarantine import load_rules
-from ...consensus.rule import rule as installed_rule
-from ...domain.ballot import VOTERS, QuorumRule, Voter
-from ...domain.base import Value
-from ...domain.fault import VoterFault
-from ...domain.texts import wording as text
-from ...replay.counterfactuals import Question
-from ...replay.recording import Recording
-from ...replay.what_if import BallotState, Ending, Replay, Replayed, ReplayedBallot, ReplayedRound
-from ..decision import VOTE_STATES, VoteRow
-from ..rounds import FAULT_WORDS, CastRow, RefusedRow, RoundView, meaning, round_views
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.ballot import VOTERS, QuorumRule, Voter
+from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.texts import wording as text
+from incident_commander.demo.replay.counterfactuals import Question
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.demo.replay.what_if import BallotState, Ending, Replay, Replayed, ReplayedBallot, ReplayedRound
+from incident_commander.fixes.consensus.faults import DESCRIPTIONS
+from incident_commander.fixes.consensus.quarantine import load_rules
+from incident_commander.fixes.consensus.rule import rule as installed_rule
+from incident_commander.incidents.event_text.words import ROUND_WORDS
+
+from ..incident.decision import VOTE_STATES, VoteRow
+from ..incident.rounds import FAULT_WORDS, CastRow, RefusedRow, RoundView, meaning, round_views
 from .rule import rule_of
 
 ENDING_WORDS: Mapping[Ending, str] = {

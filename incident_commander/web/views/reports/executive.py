@@ -3,17 +3,24 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 
-from ...agents.postmortem import plain
-from ...business.model_record import ModelRecord
-from ...business.periods import Period
-from ...business.results import EnvironmentResults, ErrorBudget, LedgerResults, ListedIncident, Trend
-from ...domain.base import Value
-from ...domain.impact import DEFAULT_SOURCE
-from ...domain.texts import wording as text
-from ...domain.times import TO_RESOLVE
-from ...response.people.requests import PostmortemAsked
-from ...response.people.versions import Version, save_version, text_of, versions_of
-from ...store import Database
+from incident_commander.core.base import Value
+from incident_commander.core.impact import DEFAULT_SOURCE
+from incident_commander.core.store import Database
+from incident_commander.core.texts import wording as text
+from incident_commander.core.times import TO_RESOLVE
+from incident_commander.incidents.impact.model_record import ModelRecord
+from incident_commander.incidents.impact.periods import Period
+from incident_commander.incidents.impact.results import (
+    EnvironmentResults,
+    ErrorBudget,
+    LedgerResults,
+    ListedIncident,
+    Trend,
+)
+from incident_commander.incidents.people.requests import PostmortemAsked
+from incident_commander.incidents.people.versions import Version, save_version, text_of, versions_of
+from incident_commander.incidents.postmortem import plain
+
 from ..model.record import RECORD_TITLE, WHAT_COUNTS, model_record_row
 from ..results import BUDGETS_COUNT, TrendRow, budget_row, period_text, risk_rows, trend_rows
 from ..trend_plots import TREND_HEADING, trend_table

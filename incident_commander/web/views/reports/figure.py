@@ -6,16 +6,17 @@ The figure shows the most informative metric. If no metric was stored, it shows 
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 
-from ...agents.alert_history import Firing, firings
-from ...domain.base import Value
-from ...domain.record import IncidentRecord
-from ...domain.telemetry import MetricTrace, Snapshot
-from ...domain.texts import wording as text
-from ...domain.texts.reader_zone import local, local_time, zone_name
-from ...domain.texts.wording import one_line
-from ...domain.times import incident_times
+from incident_commander.core.base import Value
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import MetricTrace, Snapshot
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local, local_time, zone_name
+from incident_commander.core.texts.wording import one_line
+from incident_commander.core.times import incident_times
+from incident_commander.incidents.postmortem.alert_history import Firing, firings
+
 from ..charts import ChartView, Tick
-from ..pages.plots import plots
+from ..pages.incident.plots import plots
 
 MOST_LANES = 7
 _THINNEST = 0.5

@@ -6,8 +6,9 @@ and continues until the fix was verified, so its peak is often much higher.
 
 import re
 
-from ...agents.postmortem import plain
-from ...domain.record import IncidentRecord
+from incident_commander.core.record import IncidentRecord
+from incident_commander.incidents.postmortem import plain
+
 from .figure import Figure
 
 _QUOTED_EXTREME = re.compile(

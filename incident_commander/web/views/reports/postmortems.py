@@ -4,18 +4,19 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from ...agents.postmortem import postmortem, with_model_title
-from ...domain.base import IncidentId
-from ...domain.concealment import conceal_item
-from ...domain.pins import Pin
-from ...domain.record import IncidentRecord
-from ...response.people.versions import POSTMORTEM, PUBLIC_POSTMORTEM, Version, text_of, versions_in
-from ...response.snapshots import load_snapshot
-from ...response.stage_context import load_record
-from ...store import Database
-from ...store.pins import load_pins
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.pins import Pin
+from incident_commander.core.privacy.concealment import conceal_item
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.core.store.repositories.pins import load_pins
+from incident_commander.incidents.collecting.snapshots import load_snapshot
+from incident_commander.incidents.people.versions import POSTMORTEM, PUBLIC_POSTMORTEM, Version, text_of, versions_in
+from incident_commander.incidents.postmortem import postmortem, with_model_title
+from incident_commander.incidents.stage_context import load_record
+
+from ..incident.pins import postmortem_with_pins
 from ..limited import Within
-from ..pins import postmortem_with_pins
 from .figure import Figure, figure_of
 from .peaks import with_plotted_peak
 from .public_postmortem import public_postmortem

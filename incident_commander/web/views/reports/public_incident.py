@@ -5,13 +5,13 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import Literal
 
-from ...business.facts import ending_of
-from ...domain.base import UtcDatetime, Value
-from ...domain.event import Event, EventKind
-from ...domain.reason_codes import coded_reason
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.times import START_KINDS, incident_times
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.times import START_KINDS, incident_times
+from incident_commander.incidents.impact.facts import ending_of
 
 Level = Literal["disrupted", "degraded"]
 Step = Literal["investigating", "monitoring", "continuing", "resolved", "recurred"]

@@ -1,9 +1,10 @@
 """Drafts the postmortem for customers. The draft uses only the public view of the incident and fixed wording."""
 
-from ...agents.postmortem import plain
-from ...domain.attempts import attempts
-from ...domain.record import IncidentRecord
-from ...domain.texts.fault_texts import fault_text
+from incident_commander.core.fixes.attempts import attempts
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts.fault_texts import fault_text
+from incident_commander.incidents.postmortem import plain
+
 from .public_incident import STEP_WORDS, PublicIncident, public_incident, was_an_outage
 
 _PRACTICE = "> **Practice incident.** It was simulated, and no customer was affected."

@@ -4,19 +4,20 @@ import asyncio
 from collections.abc import Sequence
 from typing import Literal
 
-from ..domain.base import Value
-from ..domain.health import HealthRow
-from ..domain.incident import TEST_SOURCE
-from ..domain.settings import Settings
-from ..domain.texts import wording as text
-from ..onboarding.checks import NO_POLICY, gap_row, source_rows
-from ..onboarding.corrections import unconfirmed
-from ..onboarding.coverage import HOW_TO_ADD_SERVICES, UNREADABLE
-from ..onboarding.origins import origin_of
-from ..paging.health import NAME as NOTIFICATIONS
-from .on_call.overview import service_of
-from .operations import Operations
-from .setup_model import ModelView, model_view
+from incident_commander.core.base import Value
+from incident_commander.core.health import HealthRow
+from incident_commander.core.incident import TEST_SOURCE
+from incident_commander.core.settings import Settings
+from incident_commander.core.texts import wording as text
+from incident_commander.oncall.health import NAME as NOTIFICATIONS
+from incident_commander.web.setup.checks import NO_POLICY, gap_row, source_rows
+from incident_commander.web.setup.corrections import unconfirmed
+from incident_commander.web.setup.coverage import HOW_TO_ADD_SERVICES, UNREADABLE
+from incident_commander.web.setup.origins import origin_of
+
+from ..on_call.overview import service_of
+from ..operations import Operations
+from .model import ModelView, model_view
 
 State = Literal["todo", "done", "problem"]
 REQUIRED = ("alerts", "metrics", "notifications")

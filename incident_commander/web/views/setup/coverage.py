@@ -2,11 +2,11 @@
 
 from collections.abc import Sequence
 
-from ..domain.telemetry import Gap, Inference
-from ..domain.texts.messages import some_of
-from ..domain.texts.wording import one_line
-from ..onboarding.corrections import Claim
-from ..onboarding.coverage import (
+from incident_commander.core.telemetry import Gap, Inference
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.wording import one_line
+from incident_commander.web.setup.corrections import Claim
+from incident_commander.web.setup.coverage import (
     COSTS,
     HOW_TO_ADD_SERVICES,
     MOST_ITEMS,
@@ -15,7 +15,8 @@ from ..onboarding.coverage import (
     Coverage,
     ServiceCoverage,
 )
-from .terminal import wrapped
+
+from ..terminal.layout import wrapped
 
 CONFIRMING = "The conditions of your policy use only the items that you confirm or correct."
 _NO_SERVICES = f"No service was found in the telemetry of the last hour. {HOW_TO_ADD_SERVICES}"

@@ -1,10 +1,10 @@
 """The data of the Setup step that connects a language model. It contains no secrets."""
 
-from ..domain.base import Value
-from ..onboarding import model_terms as terms
-from ..onboarding.saved import Provider, SavedModel
-from ..onboarding.service import Setup
-from ..reasoning.endpoints.endpoint import ANTHROPIC_URL, missing_package
+from incident_commander.core.base import Value
+from incident_commander.llm.endpoints.endpoint import ANTHROPIC_URL, missing_package
+from incident_commander.web.setup import model_terms as terms
+from incident_commander.web.setup.saved import Provider, SavedModel
+from incident_commander.web.setup.service import Setup
 
 
 class ProviderView(Value):

@@ -3,16 +3,16 @@
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 
-from ..access import Operator
-from ..access.holders import approvers
-from ..access.identity import SHORT_SESSION, Identity
-from ..actions.irreversible import PersonForIrreversible
-from ..actions.policy import FilePolicy
-from ..domain.base import Value
-from ..domain.ports import Policy
-from ..domain.texts.messages import some_of
-from ..domain.texts.reader_zone import local_time
-from ..response.approvers import MOST_NAMED, whom_to_ask
+from incident_commander.core.access import Operator
+from incident_commander.core.access.holders import approvers
+from incident_commander.core.access.identity import SHORT_SESSION, Identity
+from incident_commander.core.base import Value
+from incident_commander.core.ports import Policy
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.fixes.policy.irreversible import PersonForIrreversible
+from incident_commander.fixes.policy.policy import FilePolicy
+from incident_commander.incidents.fixing.approvers import MOST_NAMED, whom_to_ask
 
 
 class Readiness(Value):

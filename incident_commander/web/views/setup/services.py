@@ -1,12 +1,13 @@
 """The Services step of the Setup page: the graph, where each item comes from, and the saved corrections."""
 
-from ..domain.base import Value
-from ..domain.texts.wording import one_line
-from ..onboarding.corrections import claims_of, digest_of, file_of, saved_claims, unconfirmed
-from ..onboarding.coverage import MOST_ITEMS, MOST_SERVICES, ServiceCoverage
-from ..onboarding.service import Setup
+from incident_commander.core.base import Value
+from incident_commander.core.texts.wording import one_line
+from incident_commander.web.setup.corrections import claims_of, digest_of, file_of, saved_claims, unconfirmed
+from incident_commander.web.setup.coverage import MOST_ITEMS, MOST_SERVICES, ServiceCoverage
+from incident_commander.web.setup.service import Setup
+
+from ..pages.topology import TopologyView, laid_out
 from .coverage import facts_of, ignored_reasons, kind_text, others_of, reason_text
-from .pages.topology import TopologyView, laid_out
 
 
 class ServiceRow(Value):

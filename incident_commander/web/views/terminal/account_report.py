@@ -9,25 +9,31 @@ from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING
 
-from ..analysis.account.view import Account
-from ..analysis.defects.detected import PROBABLE, DetectedDefect
-from ..domain.account import AccountState
-from ..domain.alarm_rule import alarms_in
-from ..domain.alert import Alert
-from ..domain.base import ServiceName, UtcDatetime, Value, utc_now
-from ..domain.findings import Defect
-from ..domain.permission import Where
-from ..domain.ports import SourceUnavailable, read_or
-from ..domain.telemetry import AlertSignal, Gap, Topology, Window
-from ..domain.texts.redaction import redact_secrets
-from ..ingest.aws_resources import under_resource_names
-from ..ingest.bad_alert import BadAlert
-from ..ingest.sources.cloudwatch import Origin, read_alarm_messages
-from ..response.firing_alarms import Symptom, alarms_behind, causes_with_alarms, explains, window_for
+from incident_commander.alerts.naming.aws_resources import under_resource_names
+from incident_commander.alerts.parsing.bad_alert import BadAlert
+from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_messages
+from incident_commander.core.alert import Alert
+from incident_commander.core.aws.account import AccountState
+from incident_commander.core.aws.alarm_rule import alarms_in
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.base import ServiceName, UtcDatetime, Value, utc_now
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.ports import SourceUnavailable, read_or
+from incident_commander.core.privacy.redaction import redact_secrets
+from incident_commander.core.telemetry import AlertSignal, Gap, Topology, Window
+from incident_commander.diagnosis.defects.detected import PROBABLE, DetectedDefect
+from incident_commander.incidents.collecting.firing_alarms import (
+    Symptom,
+    alarms_behind,
+    causes_with_alarms,
+    explains,
+    window_for,
+)
+from incident_commander.platforms.aws.defects.view import Account
 
 if TYPE_CHECKING:
-    from ..telemetry.aws import AwsSource
-    from ..telemetry.aws.firing_alarms import FiringAlarm
+    from incident_commander.platforms.aws.telemetry import AwsSource
+    from incident_commander.platforms.aws.telemetry.alarms.firing import FiringAlarm
 
 
 class ReportedDefect(Defect):

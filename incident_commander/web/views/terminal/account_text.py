@@ -2,10 +2,11 @@
 
 from collections.abc import Iterator, Sequence
 
-from ..domain.texts.wording import counted, listed
+from incident_commander.core.texts.wording import counted, listed
+
 from .account_report import AccountReport, CheckedAccount, ReportedAlarm
 from .cluster_text import defect_list, headline
-from .terminal import gap_lines, section, shortlist, side_note_lines, wrapped
+from .layout import gap_lines, section, shortlist, side_note_lines, wrapped
 
 
 def account_text(report: AccountReport) -> str:

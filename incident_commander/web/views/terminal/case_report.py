@@ -6,9 +6,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
 
-from ..agents.diagnosis import DiagnosisFindings, diagnose
-from ..domain.base import ServiceName, UtcDatetime, Value
-from ..domain.findings import (
+from incident_commander.core.base import ServiceName, UtcDatetime, Value
+from incident_commander.core.diagnosis.findings import (
     ChangedMetric,
     Defect,
     Evidence,
@@ -19,9 +18,10 @@ from ..domain.findings import (
     Remediation,
     Verdict,
 )
-from ..domain.telemetry import Change, Gap, Observations, Signal
-from ..telemetry.case_folder import CaseFolder, read_case
-from ..telemetry.case_folder.moment import at_one_moment
+from incident_commander.core.telemetry import Change, Gap, Observations, Signal
+from incident_commander.fixes.agents.diagnosis import DiagnosisFindings, diagnose
+from incident_commander.telemetry.case_folder import CaseFolder, read_case
+from incident_commander.telemetry.case_folder.moment import at_one_moment
 
 NO_COMMIT = "none"
 

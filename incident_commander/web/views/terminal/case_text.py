@@ -4,17 +4,18 @@ from collections import Counter
 from collections.abc import Iterator
 from datetime import datetime
 
-from ..analysis.changes.diffs import is_quiet
-from ..domain.findings import Diagnosis, Evidence, Hypothesis, Remediation, ReviewedChange
-from ..domain.telemetry import Change
-from ..domain.texts.diagnosis_texts import changed_text, finding_statement, place_text, quotation_lines
-from ..domain.texts.fault_texts import hypothesis_phrase
-from ..domain.texts.missing_data import missing_data
-from ..domain.texts.titles import NO_CAUSE_FOUND, UNCONFIRMED, diagnosis_title
-from ..domain.texts.wording import counted, full_stop, paragraph
-from ..telemetry.case_folder import CaseAlert
+from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, Hypothesis, Remediation, ReviewedChange
+from incident_commander.core.telemetry import Change
+from incident_commander.core.texts.diagnosis_texts import changed_text, finding_statement, place_text, quotation_lines
+from incident_commander.core.texts.fault_texts import hypothesis_phrase
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.titles import NO_CAUSE_FOUND, UNCONFIRMED, diagnosis_title
+from incident_commander.core.texts.wording import counted, full_stop, paragraph
+from incident_commander.diagnosis.changes.diffs import is_quiet
+from incident_commander.telemetry.case_folder import CaseAlert
+
 from .case_report import DiagnosedCase, commits_by_reference
-from .terminal import WIDTH, defect_lines, gap_lines, printable, section, shortlist, side_note_lines, wrapped
+from .layout import WIDTH, defect_lines, gap_lines, printable, section, shortlist, side_note_lines, wrapped
 
 __all__ = ["WIDTH", "case_text", "printable"]
 

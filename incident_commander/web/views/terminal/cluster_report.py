@@ -7,17 +7,17 @@ from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 
-from ..analysis.cluster import defects_in
-from ..domain.base import UtcDatetime, Value
-from ..domain.cluster import KINDS, ClusterState, Workload
-from ..domain.findings import Defect
-from ..domain.ports import SourceUnavailable
-from ..domain.telemetry import Gap, LogRecord, Window, gaps_of
-from ..domain.texts.wording import counted
-from ..kube.client import Kube
-from ..kube.clusters_file import Cluster
-from ..telemetry.case_folder.cluster import read_clusters
-from ..telemetry.kubernetes import KubernetesSource
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.kubernetes import KINDS, ClusterState, Workload
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, LogRecord, Window, gaps_of
+from incident_commander.core.texts.wording import counted
+from incident_commander.platforms.kubernetes.client.client import Kube
+from incident_commander.platforms.kubernetes.client.clusters_file import Cluster
+from incident_commander.platforms.kubernetes.defects import defects_in
+from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
+from incident_commander.telemetry.case_folder.cluster import read_clusters
 
 _LOGS = timedelta(hours=1)
 """How far back in time the logs of a live cluster are read."""

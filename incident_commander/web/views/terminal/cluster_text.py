@@ -2,10 +2,11 @@
 
 from collections.abc import Container, Iterator, Sequence
 
-from ..domain.findings import Defect
-from ..domain.texts.wording import counted, listed
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.texts.wording import counted, listed
+
 from .cluster_report import CheckedCluster, ClusterReport
-from .terminal import defect_lines, gap_lines, section, shortlist, side_note_lines, wrapped
+from .layout import defect_lines, gap_lines, section, shortlist, side_note_lines, wrapped
 
 
 def cluster_text(report: ClusterReport) -> str:

@@ -4,8 +4,8 @@ import textwrap
 import unicodedata
 from collections.abc import Iterable, Iterator, Sequence
 
-from ..domain.findings import Defect
-from ..domain.telemetry import Gap
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.telemetry import Gap
 
 WIDTH = 100
 _MOST_NAMES = 12

@@ -6,9 +6,10 @@ from typing import Literal, Self
 
 from pydantic import Field
 
-from ..domain.base import ServiceName, Value
-from ..domain.findings import Diagnosis
-from ..domain.model_investigation import (
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.llm.investigation import (
     Citation,
     Conclusion,
     ModelFix,
@@ -16,14 +17,14 @@ from ..domain.model_investigation import (
     ServiceJudgement,
     SuggestedCause,
 )
-from ..domain.model_opinion import opinion_of
-from ..domain.plan import Action
-from ..domain.texts.fault_texts import cause_phrase
-from ..domain.texts.model_texts import conclusion_text, suggested_phrase
-from ..domain.texts.wording import action_text, check_text, counted, full_stop, plan_text
-from ..domain.usage import Usage, Usd
-from .model.opinion import OpinionView
-from .terminal import section, wrapped
+from incident_commander.core.llm.opinion import opinion_of
+from incident_commander.core.llm.usage import Usage, Usd
+from incident_commander.core.texts.fault_texts import cause_phrase
+from incident_commander.core.texts.model_texts import conclusion_text, suggested_phrase
+from incident_commander.core.texts.wording import action_text, check_text, counted, full_stop, plan_text
+
+from ..model.opinion import OpinionView
+from .layout import section, wrapped
 
 LABEL = "suggested by the model"
 NOT_ASKED = "The model was not asked, because the cause is confirmed. Add --even-if-confirmed to ask it anyway."

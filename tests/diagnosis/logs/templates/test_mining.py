@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.logs.templates import mine_templates
+from incident_commander.diagnosis.logs.templates import mine_templates
 
 NAMES = ("ada", "grace", "linus", "ken", "barbara", "edsger")
 TEXTS = st.text(st.one_of(st.characters(), st.sampled_from("[]{}(),;=:|'\"<*>@#./\\ 0123456789abc")), max_size=80)
@@ -150,7 +150,7 @@ def test_a_line_of_a_megabyte_has_a_template_that_matches_it(piece: str) -> None
 @pytest.mark.usefixtures("processes")
 def test_groups_do_not_depend_on_the_hash_seed() -> None:
     program = (
-        "from incident_commander.analysis.logs.templates import mine_templates\n"
+        "from incident_commander.diagnosis.logs.templates import mine_templates\n"
         "names = ['ada', 'grace', 'linus', 'ken', 'barbara', 'edsger']\n"
         "lines = [f'{a} sent {n} bytes to {b} via {a}:{n}' for n, a in enumerate(names) for b in names[n:]]\n"
         "lines += [f'link {s} on eth{n}' for n in range(3) for s in ('ok', 'error', 'in reset')]\n"

@@ -4,9 +4,9 @@ import random
 from collections.abc import Callable
 from pathlib import Path
 
-from ...eks.cluster import Cluster
-from ...eks.parts import DAY, OLD, REGISTRY, ago, condition, container, name_of, template
-from ...eks.second.parts import named, probe_fails, stateful_set
+from tests.lab.eks.cluster import Cluster
+from tests.lab.eks.parts import DAY, OLD, REGISTRY, ago, condition, container, name_of, template
+from tests.lab.eks.second.parts import named, probe_fails, stateful_set
 
 HISTORY_MINUTES = 75
 """How far back the metrics go. This leaves a healthy baseline before each fault."""

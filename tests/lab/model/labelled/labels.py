@@ -8,7 +8,7 @@ from typing import Literal
 
 from pydantic import TypeAdapter
 
-from incident_commander.domain.plan import ActionName
+from incident_commander.core.fixes.plan import ActionName
 
 from ..sources import LabCase, lab_case
 from .planting import PlantedLine

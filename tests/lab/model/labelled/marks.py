@@ -4,9 +4,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Literal
 
-from incident_commander.domain.telemetry import Topology
+from incident_commander.core.telemetry import Topology
+from tests.lab.recording import Json
 
-from ...recording import Json
 from ..marks import Mark, Result, mark_model, mark_rules, names_in, result_of
 from ..sources import LabCase
 from .labels import LabelledCase

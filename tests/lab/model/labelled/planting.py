@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from itertools import accumulate, pairwise
 
-from ...recording import LogFile, Recording
+from tests.lab.recording import LogFile, Recording
 
 Write = tuple[float, bytes]
 

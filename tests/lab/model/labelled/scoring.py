@@ -6,10 +6,10 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import get_args
 
-from incident_commander.domain.telemetry import Topology
+from incident_commander.core.telemetry import Topology
 from incident_commander.telemetry.case_folder import read_case
+from tests.lab.recording import Json
 
-from ...recording import Json
 from .labels import Kind, LabelledCase
 from .marks import effect_of, mark_labelled_model, mark_labelled_rules
 

@@ -3,8 +3,8 @@
 import signal
 from pathlib import Path
 
-from ...description import Fault, Step
-from ...host import Host
+from tests.lab.description import Fault, Step
+from tests.lab.host import Host
 
 _PSQL = "runuser -u postgres -- psql -v ON_ERROR_STOP=1"
 _REDIS = "REDISCLI_AUTH=example-admin redis-cli -e -h db1"

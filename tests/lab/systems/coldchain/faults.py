@@ -2,8 +2,8 @@
 
 import signal
 
-from ...description import Fault, Step
-from ...host import Host
+from tests.lab.description import Fault, Step
+from tests.lab.host import Host
 
 _PASSWORDS = "/etc/mosquitto/passwords"
 _RELAY_RULES = "/etc/carbon-c-relay.conf"

@@ -3,8 +3,8 @@
 import signal
 from pathlib import Path
 
-from ...description import Fault, Step
-from ...host import Host
+from tests.lab.description import Fault, Step
+from tests.lab.host import Host
 
 ETCDCTL = "ETCDCTL_API=3 etcdctl --endpoints=meta1:2379 --command-timeout=30s"
 _ETCD_ADMIN = f"{ETCDCTL} --user=root:lab-root"

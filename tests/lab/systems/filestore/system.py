@@ -3,7 +3,8 @@
 import re
 from pathlib import Path
 
-from ...description import Program, Scenario, System
+from tests.lab.description import Program, Scenario, System
+
 from .faults import ETCDCTL, FAULTS
 
 _DISKS = {"/var/lib/etcd": 512, "/var/cache/downloads": 256, "/srv/data1": 400, "/srv/data2": 400}

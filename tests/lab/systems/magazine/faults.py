@@ -2,8 +2,8 @@
 
 import signal
 
-from ...description import Fault, Step
-from ...host import Host
+from tests.lab.description import Fault, Step
+from tests.lab.host import Host
 
 _LOCK = "/var/lib/jobs/wp-cron.lock"
 _OWN_LIMIT = "limit_req_zone $binary_remote_addr zone=readers:1m rate=10r/s;\nlimit_req zone=readers burst=40 nodelay;"

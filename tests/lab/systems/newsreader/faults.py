@@ -1,7 +1,7 @@
 """The faults and false alarms of the feed reader, with the truth about each."""
 
-from ...description import Fault
-from ...host import Host
+from tests.lab.description import Fault
+from tests.lab.host import Host
 
 _PSQL = "runuser -u postgres -- psql -qX -v ON_ERROR_STOP=1 ttrss"
 _RELOAD_HAPROXY = "kill -USR2 $(cat /run/haproxy.pid)"

@@ -2,7 +2,8 @@
 
 from pathlib import Path
 
-from ...description import Program, Scenario, System
+from tests.lab.description import Program, Scenario, System
+
 from .faults import FAULTS
 
 _POSTGRES_CONFIG = "/etc/postgresql/15/main"

@@ -2,9 +2,9 @@
 
 import signal
 
-from ... import shops
-from ...description import Fault
-from ...host import Host
+from tests.lab import shops
+from tests.lab.description import Fault
+from tests.lab.host import Host
 
 USUAL_CERTIFICATE_DAYS = 300
 

@@ -2,9 +2,10 @@
 
 from pathlib import Path
 
-from ... import shops
-from ...description import Program, Scenario, System
-from ...installation import PREFIX
+from tests.lab import shops
+from tests.lab.description import Program, Scenario, System
+from tests.lab.installation import PREFIX
+
 from .faults import FAULTS, USUAL_CERTIFICATE_DAYS, issue_certificate
 
 _NODE = f"env NODE_PATH={PREFIX}/othershop/node/node_modules node"

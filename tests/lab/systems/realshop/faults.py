@@ -2,8 +2,8 @@
 
 import signal
 
-from ... import shops
-from ...description import Fault
+from tests.lab import shops
+from tests.lab.description import Fault
 
 FAULTS = {
     "pool": Fault(

@@ -2,8 +2,9 @@
 
 from pathlib import Path
 
-from ... import shops
-from ...description import Program, Scenario, System
+from tests.lab import shops
+from tests.lab.description import Program, Scenario, System
+
 from .faults import FAULTS
 
 _PYPI = (

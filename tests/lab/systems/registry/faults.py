@@ -2,8 +2,8 @@
 
 import signal
 
-from ...description import Fault, Step
-from ...host import Host
+from tests.lab.description import Fault, Step
+from tests.lab.host import Host
 
 _MC = "MC_HOST_store=http://admin:example-admin@store1:9000 mc"
 _SECRET = "  secret: example-shared\n"

@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from ...description import Fault
-from ...host import Host
+from tests.lab.description import Fault
+from tests.lab.host import Host
 
 _BLOCKED = "/etc/rating/blocked-prefixes.txt"
 _ZONE = "/etc/unbound/zones/voice.internal.conf"

@@ -3,7 +3,8 @@
 import re
 from pathlib import Path
 
-from ...description import Program, Scenario, System
+from tests.lab.description import Program, Scenario, System
+
 from .faults import FAULTS
 
 _COLLECTORS = ("cpu", "meminfo", "loadavg", "filesystem", "uname")

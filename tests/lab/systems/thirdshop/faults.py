@@ -4,9 +4,9 @@ import signal
 import time
 import urllib.request
 
-from ... import shops
-from ...description import Fault
-from ...host import Host
+from tests.lab import shops
+from tests.lab.description import Fault
+from tests.lab.host import Host
 
 _PSQL = "psql -Xq -h 127.0.0.1 -U news -c"
 

@@ -2,8 +2,9 @@
 
 from pathlib import Path
 
-from ... import shops
-from ...description import Program, System
+from tests.lab import shops
+from tests.lab.description import Program, System
+
 from .faults import FAULTS
 
 _WEB_PORTS = {"web-1": 8001, "web-2": 8002, "web-3": 8003}

@@ -2,8 +2,8 @@
 
 import signal
 
-from ...description import Fault, Step
-from ...host import Host
+from tests.lab.description import Fault, Step
+from tests.lab.host import Host
 
 PSQL = "psql -qX -v ON_ERROR_STOP=1 -U postgres"
 

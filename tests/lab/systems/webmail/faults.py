@@ -4,8 +4,8 @@ import signal
 import time
 from pathlib import Path
 
-from ...description import Fault, Scenario, Step
-from ...host import Host
+from tests.lab.description import Fault, Scenario, Step
+from tests.lab.host import Host
 
 _ZONE = "/etc/bind/db.corp.example"
 _POOL = "/etc/php/8.2/fpm/pool.d/www.conf"

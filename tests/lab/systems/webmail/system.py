@@ -2,7 +2,8 @@
 
 from pathlib import Path
 
-from ...description import Program, System
+from tests.lab.description import Program, System
+
 from .faults import FAULTS, SCENARIOS
 
 _WEB, _MX, _STORE, _DB = "10.20.0.11", "10.20.0.12", "10.20.0.13", "10.20.0.14"

@@ -6,15 +6,15 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.api.incidents import IncidentPage, Timeline
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.event import Event
-from incident_commander.domain.incident import Incident, Stage
-from incident_commander.domain.record import IncidentRecord
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import Event
+from incident_commander.core.incident import Incident, Stage
+from incident_commander.core.record import IncidentRecord
+from incident_commander.web.api.incidents.routes import IncidentPage, Timeline
+from tests import http_client
+from tests.loopback.installation import installation
+from tests.running import wait_until
 
-from .... import http_client
-from ....running import wait_until
-from ...installation import installation
 from .. import minds as said
 from ..client import REGION
 from ..minds import Minds

@@ -5,8 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from ....model_trial.cases import run, write_unfamiliar
-from ....model_trial.conftest import without_recordings  # noqa: F401
+from tests.bench.model_trial.cases import run, write_unfamiliar
+from tests.bench.model_trial.conftest import without_recordings  # noqa: F401
+
 from .. import minds as said
 from ..client import REGION
 from ..minds import Minds

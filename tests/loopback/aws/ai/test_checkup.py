@@ -9,20 +9,20 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.aws import Aws
-from incident_commander.cli.aws_services import told
-from incident_commander.reasoning.costs.prices import load_prices
-from incident_commander.reasoning.embedding import TITAN
-from incident_commander.reasoning.model_catalogue import CatalogueState, EndOfLifeCheck
-from incident_commander.reasoning.models import load_models
-from incident_commander.reasoning.services import load_services
-from incident_commander.reasoning.services_check import Check, ServicesCheck, checkup
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.llm.costs.prices import load_prices
+from incident_commander.llm.model_catalogue import CatalogueState, EndOfLifeCheck
+from incident_commander.llm.models import load_models
+from incident_commander.llm.retrieval.embedding import TITAN
+from incident_commander.llm.services import load_services
+from incident_commander.llm.services_check import Check, ServicesCheck, checkup
+from incident_commander.server.cli.checks.aws_services import told
+from tests import http_client
+from tests.llm.test_services import EVERYTHING
+from tests.loopback.installation import installation
+from tests.running import wait_until
+from tests.server.cli.test_mistakes import run
 
-from .... import http_client
-from ....cli.test_mistakes import run
-from ....reasoning.test_services import EVERYTHING
-from ....running import wait_until
-from ...installation import installation
 from ..cases import ACCOUNT
 from ..client import REGION
 from ..front import Front, Trouble

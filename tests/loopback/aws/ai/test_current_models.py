@@ -6,19 +6,19 @@ from decimal import Decimal
 import pytest
 from pydantic import BaseModel
 
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.settings import Settings
-from incident_commander.reasoning.chat import ANSWER, MeteredChat
-from incident_commander.reasoning.converse import Converse
-from incident_commander.reasoning.costs.budget import Budget, Limits
-from incident_commander.reasoning.costs.prices import load_prices
-from incident_commander.reasoning.masking import Masks
-from incident_commander.reasoning.models import load_models
-from incident_commander.reasoning.probes import Probes
-from incident_commander.reasoning.prompts import Prompt
-from incident_commander.reasoning.reasoner import Reasoner
-from incident_commander.reasoning.services import load_services
-from tests.reasoning.long_conversation import (
+from incident_commander.core.base import utc_now
+from incident_commander.core.settings import Settings
+from incident_commander.llm.chat import ANSWER, MeteredChat
+from incident_commander.llm.converse import Converse
+from incident_commander.llm.costs.budget import Budget, Limits
+from incident_commander.llm.costs.prices import load_prices
+from incident_commander.llm.masking import Masks
+from incident_commander.llm.models import load_models
+from incident_commander.llm.probes import Probes
+from incident_commander.llm.prompts import Prompt
+from incident_commander.llm.reasoner import Reasoner
+from incident_commander.llm.services import load_services
+from tests.llm.long_conversation import (
     NO_FORCING,
     NO_TEMPERATURE,
     OUTPUT_TOKENS,

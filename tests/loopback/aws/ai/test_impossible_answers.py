@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.aws import Aws
-from incident_commander.aws.errors import MOST_TOLD
-from incident_commander.store import Database
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.aws.sdk.errors import MOST_TOLD
+from incident_commander.core.store import Database
 
 from ..front import Front
 from ..protocol import Refusal

@@ -4,20 +4,20 @@ from decimal import Decimal
 
 import pytest
 
-from incident_commander.aws import Aws
-from incident_commander.domain.breaker import Breaker
-from incident_commander.domain.model_investigation import ModelInvestigation
-from incident_commander.domain.reasoning import Asked
-from incident_commander.reasoning.chat import MeteredChat
-from incident_commander.reasoning.investigation.citations import Section
-from incident_commander.reasoning.investigation.conversation import MOST_ATTEMPTS, MOST_TURNS
-from incident_commander.reasoning.investigation.investigator import Investigator
-from incident_commander.reasoning.investigation.text_telemetry import StrandsInvestigator
-from incident_commander.reasoning.investigation.tools import Tool
-from incident_commander.store import Database
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.llm.investigation import ModelInvestigation
+from incident_commander.core.llm.requests import Asked
+from incident_commander.core.store import Database
+from incident_commander.core.utilities.breaker import Breaker
+from incident_commander.llm.chat import MeteredChat
+from incident_commander.llm.investigation.citations import Section
+from incident_commander.llm.investigation.conversation import MOST_ATTEMPTS, MOST_TURNS
+from incident_commander.llm.investigation.investigator import Investigator
+from incident_commander.llm.investigation.text_telemetry import StrandsInvestigator
+from incident_commander.llm.investigation.tools import Tool
+from tests.llm.incident import overview_with
+from tests.llm.scripted import answer
 
-from ....reasoning.incident import overview_with
-from ....reasoning.scripted import answer
 from .. import minds as said
 from ..front import Trouble
 from ..minds import DENIED, THROTTLED, TOKENS_IN, TOKENS_OUT, TOO_LONG, Minds, Saying

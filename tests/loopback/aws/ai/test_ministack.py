@@ -6,12 +6,12 @@ from collections.abc import AsyncIterator, Iterator
 import boto3  # type: ignore[import-untyped]
 import pytest
 
-from incident_commander.domain.reasoning import MemoryStored
-from incident_commander.reasoning.ai_services import AiServices, AiSettings
-from incident_commander.reasoning.remembering import AgentCore, BedrockAgent
-from incident_commander.store import Database
+from incident_commander.core.llm.requests import MemoryStored
+from incident_commander.core.store import Database
+from incident_commander.llm.ai_services import AiServices, AiSettings
+from incident_commander.llm.retrieval.remembering import AgentCore, BedrockAgent
+from tests.loopback.ministack import ministack
 
-from ...ministack import ministack
 from ..client import REGION
 from ..services import OUTCOME, QUERY
 from ..thinking import ASKED, SITUATION

@@ -6,9 +6,9 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from incident_commander.domain.settings import Settings
-from incident_commander.onboarding.model_check import check_model
-from incident_commander.onboarding.saved import SavedModel
+from incident_commander.core.settings import Settings
+from incident_commander.web.setup.model_check import check_model
+from incident_commander.web.setup.saved import SavedModel
 
 from ..client import REGION
 from ..minds import concluded, form

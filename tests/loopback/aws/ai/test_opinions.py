@@ -5,13 +5,13 @@ from decimal import Decimal
 
 import pytest
 
-from incident_commander.aws import Aws
-from incident_commander.domain.breaker import Breaker
-from incident_commander.domain.reasoning import Answered, Asked, Situation
-from incident_commander.domain.usage import Cost
-from incident_commander.reasoning.converse import Guardrail
-from incident_commander.reasoning.model_tasks import ModelTasks
-from incident_commander.store import Database
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.llm.requests import Answered, Asked, Situation
+from incident_commander.core.llm.usage import Cost
+from incident_commander.core.store import Database
+from incident_commander.core.utilities.breaker import Breaker
+from incident_commander.llm.converse import Guardrail
+from incident_commander.llm.model_tasks import ModelTasks
 
 from .. import minds as said
 from ..conftest import HASTY

@@ -10,15 +10,15 @@ from pathlib import Path
 import pytest
 from pydantic import TypeAdapter
 
-from incident_commander.api.incidents import IncidentPage, Timeline
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.usage import Usage
-from incident_commander.store import Database
+from incident_commander.core.base import IncidentId
+from incident_commander.core.llm.usage import Usage
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.web.api.incidents.routes import IncidentPage, Timeline
+from tests import http_client
+from tests.loopback.installation import installation
+from tests.running import REPOSITORY, wait_until
 
-from .... import http_client
-from ....running import REPOSITORY, wait_until
-from ...installation import installation
 from .. import minds as said
 from ..client import REGION
 from ..front import Front, front_of

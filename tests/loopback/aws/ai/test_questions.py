@@ -2,15 +2,15 @@
 
 import pytest
 
-from incident_commander.aws import Aws
-from incident_commander.domain.questions import Fact, Inquiry, ModelReply, Statement
-from incident_commander.reasoning.chat import MeteredChat
-from incident_commander.reasoning.converse import Guardrail
-from incident_commander.reasoning.costs.prices import load_prices
-from incident_commander.reasoning.guarding import Guarding
-from incident_commander.reasoning.investigation.answering import Answerer
-from incident_commander.reasoning.investigation.conversation import Allowance
-from incident_commander.store import Database
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.llm.questions import Fact, Inquiry, ModelReply, Statement
+from incident_commander.core.store import Database
+from incident_commander.llm.chat import MeteredChat
+from incident_commander.llm.converse import Guardrail
+from incident_commander.llm.costs.prices import load_prices
+from incident_commander.llm.guarding import Guarding
+from incident_commander.llm.investigation.answering import Answerer
+from incident_commander.llm.investigation.conversation import Allowance
 
 from ..minds import Minds, form
 from ..protocol import Answer

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.replay.recording import Recording, load_recording
+from incident_commander.demo.replay.recording import Recording, load_recording
+from tests.forked import run_command
 
-from ....forked import run_command
 from .. import minds as said
 from ..front import Front
 from .test_practice_with_services import EVERY_SERVICE, SCENARIO, UNCONFIRMED_SEED, everybody_answers

@@ -9,12 +9,12 @@ import numpy as np
 import psutil  # type: ignore[import-untyped]
 import pytest
 
-from incident_commander.aws import Aws
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.reasoning import Answered, Guarded, Knowledge, MemoryStored, Passage
-from incident_commander.reasoning.embedding import Embedding
-from incident_commander.reasoning.vectors import LOCAL_SPACE, Vectors
-from incident_commander.store import Database
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.base import ServiceName
+from incident_commander.core.llm.requests import Answered, Guarded, Knowledge, MemoryStored, Passage
+from incident_commander.core.store import Database
+from incident_commander.llm.retrieval.embedding import Embedding
+from incident_commander.llm.retrieval.vectors import LOCAL_SPACE, Vectors
 
 from ..client import REGION
 from ..front import Front, Trouble

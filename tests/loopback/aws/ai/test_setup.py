@@ -9,18 +9,18 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.aws import Aws
-from incident_commander.domain.settings import Settings
-from incident_commander.reasoning.models import load_models
-from incident_commander.reasoning.setup import Document, Part, Step, load_wanted, setup
-from incident_commander.reasoning.setup.agent import DiagnosisAgent
-from incident_commander.reasoning.setup.guardrail import Guardrail
-from incident_commander.reasoning.setup.knowledge_source import KnowledgeSource
-from incident_commander.reasoning.setup.memory import Memory
-from incident_commander.reasoning.setup.q_business import Application
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.settings import Settings
+from incident_commander.llm.models import load_models
+from incident_commander.llm.setup import Document, Part, Step, load_wanted, setup
+from incident_commander.llm.setup.agent import DiagnosisAgent
+from incident_commander.llm.setup.guardrail import Guardrail
+from incident_commander.llm.setup.knowledge_source import KnowledgeSource
+from incident_commander.llm.setup.memory import Memory
+from incident_commander.llm.setup.q_business import Application
+from tests.core.store.databases import NOON, Home, incident, opened, url_of
+from tests.server.cli.test_mistakes import run
 
-from ....cli.test_mistakes import run
-from ....store.databases import NOON, Home, incident, opened, url_of
 from ..client import REGION, client_of
 from ..control import BASE, BUCKET, Control
 from ..front import Front, Trouble

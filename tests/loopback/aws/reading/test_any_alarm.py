@@ -5,20 +5,20 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.aws import Aws
-from incident_commander.domain.account import Resource
-from incident_commander.domain.telemetry import AccountNames, Machine, Suspect, Topology
-from incident_commander.ingest.aws_resources import under_resource_names, with_watched_services
-from incident_commander.ingest.sources.cloudwatch import Origin, read_alarm_messages
-from incident_commander.telemetry.aws import listing
-from incident_commander.telemetry.aws.alarm_signals import AlarmSignals
-from incident_commander.telemetry.aws.cloudwatch import CloudWatchMetrics
-from incident_commander.telemetry.aws.dimensions import MetricIndex, Scope, service_of
-from incident_commander.telemetry.aws.discovery import MAX_LISTED_RESOURCES, CloudWatchDiscovery
-from incident_commander.telemetry.aws.estate import Inventory
-from incident_commander.telemetry.aws.metric_identity import Metric
-from incident_commander.telemetry.aws.readings import load_readings
-from incident_commander.telemetry.aws.scopes import scopes_of
+from incident_commander.alerts.naming.aws_resources import under_resource_names, with_watched_services
+from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_messages
+from incident_commander.core.aws.account import Resource
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.telemetry import AccountNames, Machine, Suspect, Topology
+from incident_commander.platforms.aws.telemetry.alarms.signals import AlarmSignals
+from incident_commander.platforms.aws.telemetry.estate import Inventory
+from incident_commander.platforms.aws.telemetry.metrics import listing
+from incident_commander.platforms.aws.telemetry.metrics.cloudwatch import CloudWatchMetrics
+from incident_commander.platforms.aws.telemetry.metrics.dimensions import MetricIndex, Scope, service_of
+from incident_commander.platforms.aws.telemetry.metrics.discovery import MAX_LISTED_RESOURCES, CloudWatchDiscovery
+from incident_commander.platforms.aws.telemetry.metrics.metric_identity import Metric
+from incident_commander.platforms.aws.telemetry.metrics.readings import load_readings
+from incident_commander.platforms.aws.telemetry.metrics.scopes import scopes_of
 
 from ..cases import ACCOUNT
 from ..client import REGION

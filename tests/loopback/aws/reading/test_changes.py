@@ -5,11 +5,11 @@ from datetime import datetime, timedelta
 
 import pytest
 
-from incident_commander.aws import Aws
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Change, Incomplete
-from incident_commander.telemetry.aws.changes import AwsChanges
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Change, Incomplete
+from incident_commander.platforms.aws.telemetry.changes import AwsChanges
 
 from ..cloud import HOUR, LATER, NOON, WHERE, Cloud, Row, arn, reader
 from ..front import Front, Trouble

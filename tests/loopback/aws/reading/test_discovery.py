@@ -4,12 +4,12 @@ from datetime import datetime, timedelta
 
 import pytest
 
-from incident_commander.aws import Aws
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.telemetry import Suspect
-from incident_commander.telemetry.aws.cloudwatch import CloudWatchMetrics
-from incident_commander.telemetry.aws.discovery import MOST_METRICS, CloudWatchDiscovery
-from incident_commander.telemetry.aws.readings import load_readings
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Suspect
+from incident_commander.platforms.aws.telemetry.metrics.cloudwatch import CloudWatchMetrics
+from incident_commander.platforms.aws.telemetry.metrics.discovery import MOST_METRICS, CloudWatchDiscovery
+from incident_commander.platforms.aws.telemetry.metrics.readings import load_readings
 
 from ..cloud import HOUR, LATER, Cloud, Row, metric, reader
 from ..front import Front

@@ -8,20 +8,20 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from incident_commander.api.incidents import IncidentPage, Timeline
-from incident_commander.domain.base import JsonObject, ServiceName
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.incident import Incident
-from incident_commander.domain.telemetry import MetricSeries, Window
-from incident_commander.sandbox.scenarios import draw, scenario_named
-from incident_commander.sandbox.signals.logs import lines
-from incident_commander.sandbox.topology import load_company
-from incident_commander.sandbox.world import DAY_SECONDS, World
+from incident_commander.core.base import JsonObject, ServiceName
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.incident import Incident
+from incident_commander.core.telemetry import MetricSeries, Window
+from incident_commander.demo.simulator.scenarios import draw, scenario_named
+from incident_commander.demo.simulator.signals.logs import lines
+from incident_commander.demo.simulator.topology import load_company
+from incident_commander.demo.simulator.world import DAY_SECONDS, World
+from incident_commander.web.api.incidents.routes import IncidentPage, Timeline
+from tests import http_client
+from tests.alerts.alarms import message
+from tests.loopback.installation import installation
+from tests.running import wait_until
 
-from .... import http_client
-from ....ingest.alarms import message
-from ....running import wait_until
-from ...installation import installation
 from .. import cases
 from ..cases import ACCOUNT
 from ..client import REGION

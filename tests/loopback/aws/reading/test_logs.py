@@ -5,12 +5,12 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.aws import Aws
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Gap, Incomplete, LogRecord
-from incident_commander.telemetry.aws.alarms import AlarmHistory
-from incident_commander.telemetry.aws.logs import CloudWatchLogs
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, LogRecord
+from incident_commander.platforms.aws.telemetry.alarms.state_changes import AlarmHistory
+from incident_commander.platforms.aws.telemetry.logs import CloudWatchLogs
 
 from ..cloud import HOUR, LATER, NOON, WHERE, Cloud, Row, arn, metric, reader
 from ..front import Front, Trouble

@@ -6,12 +6,12 @@ from datetime import datetime, timedelta
 import numpy as np
 import pytest
 
-from incident_commander.aws import Aws
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Gap, Incomplete, MetricSeries, Window
-from incident_commander.telemetry.aws.cloudwatch import CloudWatchMetrics
-from incident_commander.telemetry.aws.readings import load_readings
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Window
+from incident_commander.platforms.aws.telemetry.metrics.cloudwatch import CloudWatchMetrics
+from incident_commander.platforms.aws.telemetry.metrics.readings import load_readings
 
 from ..cloud import HOUR, LATER, NOON, WHERE, Cloud, Row, arn, caller, metric, reader
 from ..front import Front, Trouble

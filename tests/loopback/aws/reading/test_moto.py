@@ -5,15 +5,15 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.aws import Aws
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Window
-from incident_commander.telemetry.aws.cloudwatch import CloudWatchMetrics
-from incident_commander.telemetry.aws.logs import CloudWatchLogs
-from incident_commander.telemetry.aws.readings import load_readings
-from incident_commander.telemetry.aws.topology import AwsTopology
-from incident_commander.telemetry.aws.xray import ServiceGraph
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Window
+from incident_commander.platforms.aws.telemetry.logs import CloudWatchLogs
+from incident_commander.platforms.aws.telemetry.metrics.cloudwatch import CloudWatchMetrics
+from incident_commander.platforms.aws.telemetry.metrics.readings import load_readings
+from incident_commander.platforms.aws.telemetry.topology import AwsTopology
+from incident_commander.platforms.aws.telemetry.xray import ServiceGraph
 
 from ..cases import World, function
 from ..cloud import reader

@@ -6,20 +6,20 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.actions.aws import Resources
-from incident_commander.actions.policy import DenyAll
-from incident_commander.aws import Account
-from incident_commander.domain.telemetry import Change
-from incident_commander.ingest.correlation import CallPaths
-from incident_commander.ingest.grouping import subject
-from incident_commander.ingest.sources.cloudwatch import Origin, read_alarm_messages
-from incident_commander.onboarding.coverage import read_coverage
-from incident_commander.response.observe import observe
-from incident_commander.telemetry.aws import AwsAt, aws_sources
-from incident_commander.telemetry.aws.place import Place
+from incident_commander.alerts.grouping.correlation import CallPaths
+from incident_commander.alerts.grouping.matching import subject
+from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_messages
+from incident_commander.core.aws.sdk import Account
+from incident_commander.core.telemetry import Change
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
+from incident_commander.platforms.aws.actions import Resources
+from incident_commander.platforms.aws.telemetry import AwsAt, aws_sources
+from incident_commander.platforms.aws.telemetry.place import Place
 from incident_commander.telemetry.sources import Sources, with_aws
 from incident_commander.telemetry.unconfigured import NoTelemetry
-from incident_commander.views.coverage import coverage_text
+from incident_commander.web.setup.coverage import read_coverage
+from incident_commander.web.views.setup.coverage import coverage_text
 
 from ..cases import ACCOUNT
 from ..client import REGION

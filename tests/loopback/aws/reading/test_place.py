@@ -7,10 +7,10 @@ from collections.abc import Iterator
 import pytest
 from pydantic import BaseModel
 
-from incident_commander.aws import Account, Aws, Denied, NoAnswer, NoCredentials, Unreachable
-from incident_commander.domain.breaker import Breaker
-from incident_commander.telemetry.aws.place import LIMITS as TELEMETRY
-from incident_commander.telemetry.aws.place import Place
+from incident_commander.core.aws.sdk import Account, Aws, Denied, NoAnswer, NoCredentials, Unreachable
+from incident_commander.core.utilities.breaker import Breaker
+from incident_commander.platforms.aws.telemetry.place import LIMITS as TELEMETRY
+from incident_commander.platforms.aws.telemetry.place import Place
 
 from ..cases import ACCOUNT
 from ..client import REGION

@@ -6,12 +6,12 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.aws import Account
-from incident_commander.domain.telemetry import Incomplete, Topology, Window
-from incident_commander.ingest.sources.cloudwatch import Origin, read_alarm_messages
-from incident_commander.response.observe import observe
-from incident_commander.telemetry.aws import AwsAt, aws_sources
+from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_messages
+from incident_commander.core.aws.sdk import Account
+from incident_commander.core.telemetry import Incomplete, Topology, Window
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
+from incident_commander.platforms.aws.telemetry import AwsAt, aws_sources
 from incident_commander.telemetry.sources import Sources, with_aws
 from incident_commander.telemetry.unconfigured import NoTelemetry
 

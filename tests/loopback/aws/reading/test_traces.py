@@ -5,12 +5,12 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.aws import Aws
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Incomplete, Span, Topology
-from incident_commander.telemetry.aws.topology import AwsTopology
-from incident_commander.telemetry.aws.xray import ServiceGraph, XRayTraces
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Incomplete, Span, Topology
+from incident_commander.platforms.aws.telemetry.topology import AwsTopology
+from incident_commander.platforms.aws.telemetry.xray import ServiceGraph, XRayTraces
 
 from ..cases import ACCOUNT
 from ..client import REGION

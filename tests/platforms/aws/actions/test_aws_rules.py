@@ -4,12 +4,12 @@ import botocore.session
 import pytest
 from botocore.validate import validate_parameters
 
-from incident_commander.actions.aws import load_resources
-from incident_commander.actions.aws.operations.auto_scaling import AutoScalingGroup
-from incident_commander.actions.aws.operations.databases import RdsInstance
-from incident_commander.actions.aws.operations.ecs import EcsService
-from incident_commander.actions.aws.permissions import statements_in
-from incident_commander.domain.permission import Where
+from incident_commander.core.aws.permission import Where
+from incident_commander.platforms.aws.actions import load_resources
+from incident_commander.platforms.aws.actions.operations.auto_scaling import AutoScalingGroup
+from incident_commander.platforms.aws.actions.operations.databases import RdsInstance
+from incident_commander.platforms.aws.actions.operations.ecs import EcsService
+from incident_commander.platforms.aws.actions.permissions import statements_in
 from tests.loopback.aws.cases import CATALOGUE
 
 SESSION = botocore.session.get_session()

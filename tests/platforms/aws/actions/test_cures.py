@@ -6,24 +6,23 @@ from types import SimpleNamespace
 
 import pytest
 
-from incident_commander.actions.aws import Resources
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents import cures, diagnosis, panel
-from incident_commander.agents.plan_reason import plan_reason
-from incident_commander.agents.resolution import propose, tell_a_person
-from incident_commander.agents.supported import candidates
-from incident_commander.domain.account import AccountState, Resource
-from incident_commander.domain.findings import Cure, Defect, Diagnosis, Hypothesis
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import Change, Observations, Service, Topology, Window
-from incident_commander.domain.texts.wording import action_text
-from incident_commander.response.authorisation import refusal
+from incident_commander.core.aws.account import AccountState, Resource
+from incident_commander.core.diagnosis.findings import Cure, Defect, Diagnosis, Hypothesis
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Change, Observations, Service, Topology, Window
+from incident_commander.core.texts.wording import action_text
+from incident_commander.fixes.agents import cures, diagnosis, panel
+from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.resolution import propose, tell_a_person
+from incident_commander.fixes.agents.supported import candidates
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.incidents.fixing.authorisation import refusal
+from incident_commander.platforms.aws.actions import Resources
 from incident_commander.telemetry.unconfigured import live_environment
-
-from ..actions.sites import Hands, says
-from ..analysis.cluster.shop import NOW
-from .cases import case_of, plan
-from .test_cluster_cures import stepped
+from tests.fixes.agents.cases import case_of, plan
+from tests.fixes.sites import Hands, says
+from tests.platforms.kubernetes.actions.test_cures import stepped
+from tests.platforms.kubernetes.defects.shop import NOW
 
 BEGAN = NOW - timedelta(minutes=3)
 KINDS = {"api": "edge", "web": "api", "cart": "unknown", "carts": "database", "db": "database", "orders": "queue"}

@@ -5,15 +5,15 @@ from typing import get_args
 
 import pytest
 
-from incident_commander.actions.aws import Resources, ResourcesError, load_resources
-from incident_commander.actions.aws.operation import Operation, Resource
-from incident_commander.actions.aws.resources import AnyResource
-from incident_commander.actions.aws.tasks import aws_task
-from incident_commander.actions.aws.webhook import Webhook
-from incident_commander.actions.catalogue import ResourceType, load_catalogue
-from incident_commander.aws import Aws
-from incident_commander.domain.base import ServiceName
-from incident_commander.domain.plan import ActionName
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.fixes.catalogue import ResourceType, load_catalogue
+from incident_commander.platforms.aws.actions import Resources, ResourcesError, load_resources
+from incident_commander.platforms.aws.actions.operation import Operation, Resource
+from incident_commander.platforms.aws.actions.resources import AnyResource
+from incident_commander.platforms.aws.actions.tasks import aws_task
+from incident_commander.platforms.aws.actions.webhook import Webhook
 
 CHECKOUT = ServiceName("checkout")
 CATALOGUE = load_catalogue()

@@ -5,10 +5,10 @@ from pathlib import Path
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.actions.aws import ResourcesError
-from incident_commander.composition import build
-from incident_commander.domain.settings import Settings
-from incident_commander.onboarding.checks import resources_row
+from incident_commander.core.settings import Settings
+from incident_commander.platforms.aws.actions import ResourcesError
+from incident_commander.server.composition import build
+from incident_commander.web.setup.checks import resources_row
 
 FILE = """
 [[resources]]

@@ -6,12 +6,12 @@ from uuid import NAMESPACE_URL, uuid5
 
 import pytest
 
-from incident_commander.analysis.account.defects import causes_in
-from incident_commander.analysis.account.service_errors import service_error_in
-from incident_commander.analysis.account.view import Account
-from incident_commander.analysis.defects.detected import PROBABLE
-from incident_commander.domain.account import AccountState, Problem, Resource
-from incident_commander.domain.telemetry import LogRecord
+from incident_commander.core.aws.account import AccountState, Problem, Resource
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.diagnosis.defects.detected import PROBABLE
+from incident_commander.platforms.aws.defects.defects import causes_in
+from incident_commander.platforms.aws.defects.service_errors import service_error_in
+from incident_commander.platforms.aws.defects.view import Account
 
 NOW = datetime(2026, 3, 4, 12, 15, tzinfo=UTC)
 BEGAN = NOW - timedelta(minutes=4)

@@ -4,14 +4,14 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.analysis.account.defects import causes_in
-from incident_commander.analysis.account.named_resources import with_named_resources
-from incident_commander.analysis.account.view import Account
-from incident_commander.analysis.defects.detected import CERTAIN, POSSIBLE, PROBABLE
-from incident_commander.domain.account import AccountState, ApiCall, Edit, Link, Resource
-from incident_commander.domain.api_calls import change_of, object_of
-from incident_commander.domain.telemetry import AlertSignal, LogRecord, Window
-from incident_commander.response.account_state import with_content
+from incident_commander.core.aws.account import AccountState, ApiCall, Edit, Link, Resource
+from incident_commander.core.aws.api_calls import change_of, object_of
+from incident_commander.core.telemetry import AlertSignal, LogRecord, Window
+from incident_commander.diagnosis.defects.detected import CERTAIN, POSSIBLE, PROBABLE
+from incident_commander.incidents.collecting.account_state import with_content
+from incident_commander.platforms.aws.defects.defects import causes_in
+from incident_commander.platforms.aws.defects.named_resources import with_named_resources
+from incident_commander.platforms.aws.defects.view import Account
 
 ACCOUNT, REGION = "111122223333", "eu-west-1"
 NOW = datetime(2026, 3, 4, 12, 15, tzinfo=UTC)

@@ -5,11 +5,11 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from pydantic import ValidationError
 
-from incident_commander.analysis.account.defects import causes_in
-from incident_commander.analysis.account.signatures import Signature
-from incident_commander.analysis.account.view import Account
-from incident_commander.domain.account import AccountState, Link, Resource
-from incident_commander.domain.telemetry import LogRecord
+from incident_commander.core.aws.account import AccountState, Link, Resource
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.platforms.aws.defects.defects import causes_in
+from incident_commander.platforms.aws.defects.signatures import Signature
+from incident_commander.platforms.aws.defects.view import Account
 
 NOW = datetime(2026, 3, 4, 12, 15, tzinfo=UTC)
 BEGAN = NOW - timedelta(minutes=4)

@@ -2,9 +2,9 @@
 
 from uuid import UUID
 
-from incident_commander.analysis.account.logged_errors import frequent_errors
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.telemetry import LogRecord
+from incident_commander.core.base import utc_now
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.platforms.aws.defects.logged_errors import frequent_errors
 
 
 def test_lines_that_differ_only_in_their_request_id_are_one_error():

@@ -4,10 +4,10 @@ from datetime import UTC, datetime
 
 import pytest
 
-from incident_commander.analysis.account.defects import causes_in
-from incident_commander.analysis.account.view import Account
-from incident_commander.domain.account import AccountState, Measure, Resource
-from incident_commander.domain.metric_periods import period_of
+from incident_commander.core.aws.account import AccountState, Measure, Resource
+from incident_commander.core.aws.metric_periods import period_of
+from incident_commander.platforms.aws.defects.defects import causes_in
+from incident_commander.platforms.aws.defects.view import Account
 
 ONSET = datetime(2026, 3, 4, 12, tzinfo=UTC).timestamp()
 READING_TIMES = [ONSET + 900 + seconds for seconds in range(0, 300, 10)]

@@ -7,12 +7,12 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.analysis.account.defects import causes_in
-from incident_commander.analysis.account.view import Account
-from incident_commander.analysis.defects.detected import POSSIBLE, PROBABLE
-from incident_commander.analysis.first_symptoms import FirstSymptoms, SymptomSpan
-from incident_commander.domain.account import AccountState, ApiCall, Problem, Report, Resource
-from incident_commander.domain.telemetry import Change
+from incident_commander.core.aws.account import AccountState, ApiCall, Problem, Report, Resource
+from incident_commander.core.telemetry import Change
+from incident_commander.diagnosis.defects.detected import POSSIBLE, PROBABLE
+from incident_commander.diagnosis.first_symptoms import FirstSymptoms, SymptomSpan
+from incident_commander.platforms.aws.defects.defects import causes_in
+from incident_commander.platforms.aws.defects.view import Account
 
 NOW = datetime(2026, 3, 4, 12, 15, tzinfo=UTC)
 BEGAN = NOW - timedelta(minutes=7)

@@ -6,12 +6,12 @@ from functools import cache
 import botocore.session
 from botocore.validate import ParamValidator
 
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.telemetry import Window
-from incident_commander.telemetry.aws.inventory import InventoryCache
-from incident_commander.telemetry.aws.state.reading import AwsState
+from incident_commander.core.base import utc_now
+from incident_commander.core.telemetry import Window
+from incident_commander.platforms.aws.telemetry.inventory import InventoryCache
+from incident_commander.platforms.aws.telemetry.state.reader import AwsState
 
-from ..test_aws_resource_types import Answers, NoChanges
+from ..telemetry.test_resource_types import Answers, NoChanges
 
 SECRET = "key-0a1b2c3d"
 """A planted secret. It looks like an ID of AWS, so it would also be taken for a reference."""

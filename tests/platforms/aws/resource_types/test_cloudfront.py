@@ -5,13 +5,13 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.aws import NotFound
-from incident_commander.domain.api_calls import change_of
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.telemetry import Window
-from incident_commander.response.account_state import with_content
+from incident_commander.core.aws.api_calls import change_of
+from incident_commander.core.aws.sdk import NotFound
+from incident_commander.core.base import utc_now
+from incident_commander.core.telemetry import Window
+from incident_commander.incidents.collecting.account_state import with_content
 
-from ..test_aws_resource_types import arn
+from ..telemetry.test_resource_types import arn
 from .account import SECRET, Account, edits_of, problems_of, shows_secret, tagged
 
 ARN = "arn:aws:cloudfront::111122223333:distribution/E1A2B3"

@@ -4,11 +4,11 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.aws import Denied
-from incident_commander.domain.base import utc_now
-from incident_commander.telemetry.aws.resource_types.ec2_instances import Instance
+from incident_commander.core.aws.sdk import Denied
+from incident_commander.core.base import utc_now
+from incident_commander.platforms.aws.resource_types.ec2_instances import Instance
 
-from ..test_aws_resource_types import arn
+from ..telemetry.test_resource_types import arn
 from .account import Account, alarm_on, edits_of, minutes_ago, problems_of, tagged
 
 ID = "i-0123456789abcdef0"

@@ -2,10 +2,10 @@
 
 import pytest
 
-from incident_commander.analysis.account.change_content import risky_content
-from incident_commander.aws import Denied, NotFound
-from incident_commander.domain.api_calls import change_of
-from incident_commander.domain.base import utc_now
+from incident_commander.core.aws.api_calls import change_of
+from incident_commander.core.aws.sdk import Denied, NotFound
+from incident_commander.core.base import utc_now
+from incident_commander.platforms.aws.defects.change_content import risky_content
 
 from .account import SECRET, Account, edits_of, problems_of, shows_secret
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ..test_aws_resource_types import arn
+from ..telemetry.test_resource_types import arn
 from .account import Account, edits_of, function_with, problems_of, tagged
 
 BLOCKED = {"ClusterIndexWritesBlocked": [0, 1, 1]}

@@ -2,10 +2,10 @@
 
 import pytest
 
-from incident_commander.analysis.account.reachability import is_outside
-from incident_commander.domain.api_calls import change_of
-from incident_commander.domain.base import utc_now
-from incident_commander.telemetry.aws.resource_types.route53 import MAX_RECORD_PAGES
+from incident_commander.core.aws.api_calls import change_of
+from incident_commander.core.base import utc_now
+from incident_commander.platforms.aws.defects.reachability import is_outside
+from incident_commander.platforms.aws.resource_types.network.route53 import MAX_RECORD_PAGES
 
 from .account import SECRET, Account, alarm_on, edits_of, function_with, problems_of, shows_secret
 from .test_cloudfront import BALANCER

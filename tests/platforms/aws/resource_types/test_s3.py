@@ -4,11 +4,11 @@ import json
 
 import pytest
 
-from incident_commander.aws import Denied, NotFound
-from incident_commander.domain.api_calls import change_of
-from incident_commander.domain.base import utc_now
+from incident_commander.core.aws.api_calls import change_of
+from incident_commander.core.aws.sdk import Denied, NotFound
+from incident_commander.core.base import utc_now
 
-from ..test_aws_resource_types import arn
+from ..telemetry.test_resource_types import arn
 from .account import SECRET, Account, edits_of, function_with, problems_of, shows_secret
 
 ARN = "arn:aws:s3:::assets"

@@ -4,18 +4,18 @@ import pytest
 from botocore.exceptions import ReadTimeoutError
 from pydantic import BaseModel
 
-from incident_commander.aws import Aws, NoAnswer, NotFound
-from incident_commander.cli.aws_reads import _account_lines
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.telemetry import Topology
-from incident_commander.telemetry.aws import AwsSource
-from incident_commander.telemetry.aws.checkup.results import AccountCheck, MetricTiming, ReadCheck
-from incident_commander.telemetry.aws.inventory import InventoryCache
-from incident_commander.telemetry.aws.readings import load_readings
-from incident_commander.views.account_report import check_accounts
-from incident_commander.views.account_text import account_text
+from incident_commander.core.aws.sdk import Aws, NoAnswer, NotFound
+from incident_commander.core.base import utc_now
+from incident_commander.core.telemetry import Topology
+from incident_commander.platforms.aws.checkup.results import AccountCheck, MetricTiming, ReadCheck
+from incident_commander.platforms.aws.telemetry import AwsSource
+from incident_commander.platforms.aws.telemetry.inventory import InventoryCache
+from incident_commander.platforms.aws.telemetry.metrics.readings import load_readings
+from incident_commander.server.cli.checks.aws_reads import _account_lines
+from incident_commander.web.views.terminal.account_report import check_accounts
+from incident_commander.web.views.terminal.account_text import account_text
 
-from .test_aws_resource_types import WHERE, Answers, arn, with_function
+from .test_resource_types import WHERE, Answers, arn, with_function
 
 BALANCER = arn("elasticloadbalancing", "loadbalancer/app/front/0a1b")
 GROUP = arn("elasticloadbalancing", "targetgroup/web/0a1b")

@@ -4,12 +4,12 @@ from datetime import UTC, datetime
 
 import pytest
 
-from incident_commander.analysis.observations import Period
-from incident_commander.analysis.observations.series.baseline import MinRise, SplitSeries
-from incident_commander.domain.metric_periods import period_of
-from incident_commander.domain.telemetry import Window, from_epoch
-from incident_commander.telemetry.aws.columns import Column, Grid, combined, ratio_of
-from incident_commander.telemetry.aws.readings import Ratio
+from incident_commander.core.aws.metric_periods import period_of
+from incident_commander.core.telemetry import Window, from_epoch
+from incident_commander.diagnosis.observations import Period
+from incident_commander.diagnosis.observations.series.baseline import MinRise, SplitSeries
+from incident_commander.platforms.aws.telemetry.metrics.columns import Column, Grid, combined, ratio_of
+from incident_commander.platforms.aws.telemetry.metrics.readings import Ratio
 
 NOON = int(datetime(2026, 3, 4, 12, tzinfo=UTC).timestamp())
 READING_TIMES = range(NOON + 900, NOON + 1200, 10)

@@ -5,13 +5,12 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from sqlalchemy import text
 
-from incident_commander.domain.account import Edit, Link, Resource
-from incident_commander.domain.texts.secret_patterns import HIDDEN
-from incident_commander.telemetry.aws.earlier import storage
-from incident_commander.telemetry.aws.earlier.history import MAX_EDITS, Reading
-from incident_commander.telemetry.aws.earlier.readings import EarlierReadings
-
-from ..store.databases import opened
+from incident_commander.core.aws.account import Edit, Link, Resource
+from incident_commander.core.privacy.secret_patterns import HIDDEN
+from incident_commander.platforms.aws.telemetry.earlier import storage
+from incident_commander.platforms.aws.telemetry.earlier.history import MAX_EDITS, Reading
+from incident_commander.platforms.aws.telemetry.earlier.readings import EarlierReadings
+from tests.core.store.databases import opened
 
 START = datetime(2026, 3, 4, 12, 0, tzinfo=UTC)
 PLACE = "111122223333/eu-west-1"

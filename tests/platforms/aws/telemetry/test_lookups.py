@@ -8,14 +8,14 @@ import pytest
 from botocore.session import get_session
 from botocore.validate import ParamValidator
 
-from incident_commander.cli.iam import MANAGED_CHARACTERS
-from incident_commander.domain.aws_lookups.calls import listed_calls
-from incident_commander.domain.aws_lookups.ports import LookupRefused
-from incident_commander.domain.aws_lookups.requests import call_named, check_scope, checked_parameters
-from incident_commander.domain.permission import Statement, policy_document
-from incident_commander.telemetry.aws.lookups.permissions import actions_of, lookup_statement
-from incident_commander.telemetry.aws.lookups.records import MAX_RESULT_CHARACTERS, findings_in
-from incident_commander.telemetry.aws.lookups.redaction import safe_text
+from incident_commander.core.aws.lookups.calls import listed_calls
+from incident_commander.core.aws.lookups.ports import LookupRefused
+from incident_commander.core.aws.lookups.requests import call_named, check_scope, checked_parameters
+from incident_commander.core.aws.permission import Statement, policy_document
+from incident_commander.platforms.aws.telemetry.lookups.permissions import actions_of, lookup_statement
+from incident_commander.platforms.aws.telemetry.lookups.records import MAX_RESULT_CHARACTERS, findings_in
+from incident_commander.platforms.aws.telemetry.lookups.redaction import safe_text
+from incident_commander.server.cli.checks.iam import MANAGED_CHARACTERS
 
 LISTED = listed_calls()
 ACCOUNT, OTHER = "111122223333", "444455556666"

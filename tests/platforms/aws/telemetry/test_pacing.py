@@ -5,8 +5,8 @@ import asyncio
 import botocore.session
 import pytest
 
-from incident_commander.telemetry.aws.pacing import RATES, Pacer
-from incident_commander.telemetry.aws.resource_types import all_reads
+from incident_commander.platforms.aws.resource_types import all_reads
+from incident_commander.platforms.aws.telemetry.pacing import RATES, Pacer
 from incident_commander.telemetry.ttl_cache import TtlCache
 
 

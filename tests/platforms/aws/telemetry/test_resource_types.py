@@ -6,21 +6,21 @@ from datetime import timedelta
 import botocore.session
 import pytest
 
-from incident_commander.aws import Denied, NotFound
-from incident_commander.domain.account import Problem
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.permission import Where
-from incident_commander.domain.telemetry import Window
-from incident_commander.telemetry.aws.inventory import InventoryCache
-from incident_commander.telemetry.aws.names import Names
-from incident_commander.telemetry.aws.place import Place, iam_action
-from incident_commander.telemetry.aws.resource_types import RESOURCE_TYPES, all_reads
-from incident_commander.telemetry.aws.resource_types.resource_type import Measures, Read, Relation, ResourceType
-from incident_commander.telemetry.aws.state.conversion import resources_in
-from incident_commander.telemetry.aws.state.documents import Entry
-from incident_commander.telemetry.aws.state.reading import AwsState
-from incident_commander.telemetry.aws.state.references import MAX_REFERENCES
-from incident_commander.telemetry.aws.state.survey import Survey
+from incident_commander.core.aws.account import Problem
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.aws.sdk import Denied, NotFound
+from incident_commander.core.base import utc_now
+from incident_commander.core.telemetry import Window
+from incident_commander.platforms.aws.resource_types import RESOURCE_TYPES, all_reads
+from incident_commander.platforms.aws.resource_types.resource_type import Measures, Read, Relation, ResourceType
+from incident_commander.platforms.aws.telemetry.inventory import InventoryCache
+from incident_commander.platforms.aws.telemetry.names import Names
+from incident_commander.platforms.aws.telemetry.place import Place, iam_action
+from incident_commander.platforms.aws.telemetry.state.conversion import resources_in
+from incident_commander.platforms.aws.telemetry.state.documents import Entry
+from incident_commander.platforms.aws.telemetry.state.reader import AwsState
+from incident_commander.platforms.aws.telemetry.state.references import MAX_REFERENCES
+from incident_commander.platforms.aws.telemetry.state.survey import Survey
 
 WHERE = Where(account="111122223333", region="eu-west-1")
 

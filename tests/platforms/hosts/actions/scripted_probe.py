@@ -6,9 +6,8 @@ import json
 from dataclasses import dataclass, field
 from datetime import timedelta
 
-from incident_commander.hosts.client import ListedHost, ProbeClient
-
-from ...response.scripted import StillClock
+from incident_commander.platforms.hosts.client.client import ListedHost, ProbeClient
+from tests.incidents.scripted import StillClock
 
 AHEAD = timedelta(minutes=7)
 """How far the hosts' clocks are ahead of the server's."""

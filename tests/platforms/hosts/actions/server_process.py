@@ -6,14 +6,13 @@ from contextlib import asynccontextmanager
 from datetime import timedelta
 from pathlib import Path
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.actions.hosts.executor import HostExecutor
-from incident_commander.domain.plan import Action
-from incident_commander.hosts.fleet import FileFleet
-from incident_commander.hosts.hosts_file import load_hosts_file
+from incident_commander.core.fixes.plan import Action
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.platforms.hosts.actions.executor import HostExecutor
+from incident_commander.platforms.hosts.client.fleet import FileFleet
+from incident_commander.platforms.hosts.client.hosts_file import load_hosts_file
 from incident_commander.telemetry.unconfigured import WallClock
-
-from ...store.databases import opened
+from tests.core.store.databases import opened
 
 KEY = "inc-1/1/plan"
 

@@ -2,17 +2,17 @@
 
 import pytest
 
-from incident_commander.actions.hosts.executor import HostExecutor
-from incident_commander.actions.kill_switch import throw_kill_switch
-from incident_commander.actions.policy import FilePolicy
-from incident_commander.actions.rules import Rule
-from incident_commander.domain.plan import HostStep
-from incident_commander.domain.policy import Circumstances
-from incident_commander.domain.ports import ActionFailed
-from incident_commander.domain.telemetry import Inference, Service, Topology
+from incident_commander.core.fixes.plan import HostStep
+from incident_commander.core.fixes.policy import Circumstances
+from incident_commander.core.ports import ActionFailed
+from incident_commander.core.telemetry import Inference, Service, Topology
+from incident_commander.fixes.policy.kill_switch import throw_kill_switch
+from incident_commander.fixes.policy.policy import FilePolicy
+from incident_commander.fixes.policy.rules import Rule
+from incident_commander.platforms.hosts.actions.executor import HostExecutor
+from tests.core.store.databases import incident, opened
+from tests.incidents.scripted import CATALOGUE, StillClock, plan
 
-from ...response.scripted import CATALOGUE, StillClock, plan
-from ...store.databases import incident, opened
 from .scripted_probe import ScriptedFleet, ScriptedProbe
 
 NAMES = ("app-1", "app-2", "app-3")

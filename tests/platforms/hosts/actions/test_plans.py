@@ -6,18 +6,9 @@ from datetime import timedelta
 import numpy as np
 import pytest
 
-from incident_commander.actions.aws import Resources
-from incident_commander.actions.catalogue import OutOfBounds, load_catalogue
-from incident_commander.actions.former_targets import plan_as_listed
-from incident_commander.agents import diagnosis, panel
-from incident_commander.agents.fix_chance import fix_chance
-from incident_commander.agents.hosts.plans import HostPlanner
-from incident_commander.agents.model_fixes import possible_fixes
-from incident_commander.agents.plan_reason import plan_reason
-from incident_commander.agents.resolution import propose
-from incident_commander.agents.supported import candidates
-from incident_commander.domain.findings import Defect, Diagnosis, Evidence, Hypothesis
-from incident_commander.domain.hosts import (
+from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Evidence, Hypothesis
+from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.hosts import (
     FileChange,
     HostReport,
     HostService,
@@ -26,8 +17,7 @@ from incident_commander.domain.hosts import (
     ServiceEvent,
     ServiceSample,
 )
-from incident_commander.domain.plan import Action, Plan
-from incident_commander.domain.telemetry import (
+from incident_commander.core.telemetry import (
     AlertSignal,
     Change,
     MetricSeries,
@@ -36,13 +26,22 @@ from incident_commander.domain.telemetry import (
     Topology,
     Window,
 )
-from incident_commander.domain.texts.wording import action_text, check_text
+from incident_commander.core.texts.wording import action_text, check_text
+from incident_commander.fixes.agents import diagnosis, panel
+from incident_commander.fixes.agents.fix_chance import fix_chance
+from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.agents.supported import candidates
+from incident_commander.fixes.catalogue import OutOfBounds, load_catalogue
+from incident_commander.fixes.from_model import possible_fixes
+from incident_commander.fixes.policy.former_targets import plan_as_listed
+from incident_commander.platforms.aws.actions import Resources
+from incident_commander.platforms.hosts.actions.plans import HostPlanner
 from incident_commander.telemetry.unconfigured import live_environment
-
-from ..actions.sites import Hands, says
-from ..conclusions import cause
-from ..consensus.ballot_box import NOW
-from .cases import case_of
+from tests.conclusions import cause
+from tests.fixes.agents.cases import case_of
+from tests.fixes.consensus.ballot_box import NOW
+from tests.fixes.sites import Hands, says
 
 CATALOGUE = load_catalogue()
 BEGAN = NOW - timedelta(minutes=3)

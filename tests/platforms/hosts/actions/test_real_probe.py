@@ -7,17 +7,17 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.actions.hosts.states import HostServices
-from incident_commander.agents.hosts.plans import HostPlanner
-from incident_commander.domain.hosts import HostState
-from incident_commander.domain.ports import ActionFailed
-from incident_commander.domain.telemetry import Observations, Window
-from incident_commander.hosts.fleet import FileFleet
-from incident_commander.hosts.hosts_file import load_hosts_file
+from incident_commander.core.hosts import HostState
+from incident_commander.core.ports import ActionFailed
+from incident_commander.core.telemetry import Observations, Window
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.platforms.hosts.actions.plans import HostPlanner
+from incident_commander.platforms.hosts.actions.states import HostServices
+from incident_commander.platforms.hosts.client.fleet import FileFleet
+from incident_commander.platforms.hosts.client.hosts_file import load_hosts_file
 from incident_commander.telemetry.unconfigured import WallClock
+from tests.hosts.private_host import APP, APP_CONFIGURATION, PROBE, private_host, wait_until
 
-from ...hosts.private_host import APP, APP_CONFIGURATION, PROBE, private_host, wait_until
 from .server_process import KEY, executor_in
 
 pytestmark = pytest.mark.usefixtures("external_programs")
@@ -82,7 +82,9 @@ async def test_an_action_runs_once_although_the_server_is_killed_in_the_middle(s
     host, sshd = site
     action = (await planned(host, name)).action
     (tmp_path / "action.json").write_text(action.model_dump_json())
-    server = await asyncio.create_subprocess_exec(sys.executable, "-m", "tests.actions.hosts.server_process", tmp_path)
+    server = await asyncio.create_subprocess_exec(
+        sys.executable, "-m", "tests.platforms.hosts.actions.server_process", tmp_path
+    )
     try:
         await asyncio.to_thread(wait_until, lambda: has_run(host))
     finally:

@@ -3,13 +3,13 @@
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.alert import Alert
-from incident_commander.domain.telemetry import Observations, Topology
-from incident_commander.hosts import probe
-from incident_commander.hosts.client import ListedHost, ProbeClient, ProbeFailed
-from incident_commander.response.observe import observe
-from incident_commander.telemetry.hosts.source import HostsSource
+from incident_commander.core.alert import Alert
+from incident_commander.core.telemetry import Observations, Topology
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
+from incident_commander.platforms.hosts import probe
+from incident_commander.platforms.hosts.client.client import ListedHost, ProbeClient, ProbeFailed
+from incident_commander.platforms.hosts.telemetry.source import HostsSource
 from incident_commander.telemetry.sources import Sources, with_hosts
 
 NOW = datetime(2026, 3, 2, 12, 0, tzinfo=UTC)

@@ -1,4 +1,4 @@
-from incident_commander.domain.telemetry import Inference, Machine, Service, Topology
+from incident_commander.core.telemetry import Inference, Machine, Service, Topology
 
 from .fleets import Host, System, chunk, connects, listens, unit
 

@@ -6,16 +6,15 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.connections import sources_of
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.settings import Settings
-from incident_commander.response.observe import observe
+from incident_commander.core.base import utc_now
+from incident_commander.core.settings import Settings
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
+from incident_commander.server.connections import sources_of
 from incident_commander.telemetry.sources import connected
 from incident_commander.telemetry.unconfigured import NoTelemetry
-
-from ...hosts.private_host import APP_CONFIGURATION, APP_LOG, private_host, require_programs
-from ...hosts.ssh_keys import new_key
+from tests.hosts.private_host import APP_CONFIGURATION, APP_LOG, private_host, require_programs
+from tests.hosts.ssh_keys import new_key
 
 pytestmark = pytest.mark.loopback
 

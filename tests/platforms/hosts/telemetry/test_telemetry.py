@@ -2,14 +2,14 @@ import json
 from datetime import timedelta
 from types import SimpleNamespace
 
-from incident_commander.analysis.meaning import measure_of
-from incident_commander.domain.risk import HISTORY
-from incident_commander.domain.telemetry import LogRecord, MetricSeries, Suspect, Window
-from incident_commander.onboarding.coverage import coverage_of
-from incident_commander.response.observe import has_telemetry
-from incident_commander.response.wider_telemetry import WiderTelemetry
-from incident_commander.risks.assessing import readings_of
-from incident_commander.telemetry.hosts.series import host_details
+from incident_commander.core.diagnosis.risk import HISTORY
+from incident_commander.core.telemetry import LogRecord, MetricSeries, Suspect, Window
+from incident_commander.diagnosis.meaning import measure_of
+from incident_commander.incidents.collecting.observe import has_telemetry
+from incident_commander.incidents.model.wider_telemetry import WiderTelemetry
+from incident_commander.incidents.risks.assessing import readings_of
+from incident_commander.platforms.hosts.telemetry.series import host_details
+from incident_commander.web.setup.coverage import coverage_of
 
 from .fleets import NOW, Host, System, T, chunk, unit
 

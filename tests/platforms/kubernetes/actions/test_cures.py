@@ -6,19 +6,20 @@ from datetime import timedelta
 import numpy as np
 import pytest
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.agents import diagnosis, panel, verification
-from incident_commander.agents.case import Case
-from incident_commander.agents.cures import identity
-from incident_commander.agents.plan_reason import plan_reason
-from incident_commander.agents.resolution import Proposal, propose
-from incident_commander.domain.findings import Diagnosis, Hypothesis
-from incident_commander.domain.plan import Check, CheckOutcome, Plan
-from incident_commander.domain.telemetry import MetricSeries, Service, Topology
-from incident_commander.domain.texts.wording import action_text, check_text
+from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
+from incident_commander.core.fixes.plan import Check, CheckOutcome, Plan
+from incident_commander.core.telemetry import MetricSeries, Service, Topology
+from incident_commander.core.texts.wording import action_text, check_text
+from incident_commander.fixes import verification
+from incident_commander.fixes.agents import diagnosis, panel
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.cures import identity
+from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.resolution import Proposal, propose
+from incident_commander.fixes.catalogue import load_catalogue
+from tests.fixes.agents.cases import case_of
 
-from ..analysis.cluster.shop import NOW, Shop, condition
-from .cases import case_of
+from ..defects.shop import NOW, Shop, condition
 
 TOPOLOGY = Topology(
     services=tuple(Service(name=n, kind=k, tier=1) for n, k in (("web", "edge"), ("cart", "api"), ("store", "cache"))),

@@ -7,16 +7,20 @@ import pytest
 import yaml
 from typer.testing import CliRunner
 
-from incident_commander.actions.catalogue import load_catalogue
-from incident_commander.actions.kubernetes.executor import OPERATIONS
-from incident_commander.cli import command_line
-from incident_commander.cli.permissions import statements_for
-from incident_commander.domain.permission import Where
-from incident_commander.domain.settings import Settings
-from incident_commander.kube.clusters_file import Cluster, ClusterAction, ClustersError, load_clusters
-from incident_commander.kube.errors import KubeError
-
-from ..setup.test_docs import shown
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.settings import Settings
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.platforms.kubernetes.actions.executor import OPERATIONS
+from incident_commander.platforms.kubernetes.client.clusters_file import (
+    Cluster,
+    ClusterAction,
+    ClustersError,
+    load_clusters,
+)
+from incident_commander.platforms.kubernetes.client.errors import KubeError
+from incident_commander.server.cli import command_line
+from incident_commander.server.cli.checks.permissions import statements_for
+from tests.setup.test_docs import shown
 
 EXAMPLE, _ = shown("integrations/kubernetes.md", "toml")
 KUBECONFIG = """current-context: a
@@ -32,7 +36,7 @@ def written(folder: Path, text: str = EXAMPLE, encoding: str = "utf-8") -> Path:
 
 
 async def configured(path: Path):
-    from incident_commander.kube.credentials import configuration_of
+    from incident_commander.platforms.kubernetes.client.credentials import configuration_of
 
     return await configuration_of(Cluster(kubeconfig=path))
 
@@ -78,7 +82,7 @@ async def test_a_mistake_in_a_kubeconfig_is_named_without_its_token(tmp_path: Pa
 
 
 def test_a_missing_client_names_the_extra(tmp_path: Path, monkeypatch) -> None:
-    monkeypatch.setattr("incident_commander.kube.clusters_file.find_spec", lambda _: None)
+    monkeypatch.setattr("incident_commander.platforms.kubernetes.client.clusters_file.find_spec", lambda _: None)
     with pytest.raises(ClustersError, match=r"install incident-commander\[kubernetes\]"):
         load_clusters(written(tmp_path))
 

@@ -7,12 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.kube.client import Kube
-from incident_commander.kube.clusters_file import Cluster
-from incident_commander.telemetry.kubernetes import KubernetesSource
+from incident_commander.platforms.kubernetes.client.client import Kube
+from incident_commander.platforms.kubernetes.client.clusters_file import Cluster
+from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
 from incident_commander.telemetry.source import SourceState
-
-from ..http_server import QuietHandler, http_server
+from tests.http_server import QuietHandler, http_server
 
 VERSION = "client.authentication.k8s.io/v1"
 
@@ -142,6 +141,6 @@ async def test_the_token_file_and_the_proxy_are_used(api: Api, monkeypatch: pyte
     ("user", "says"), [({}, "no credentials were sent"), ({"username": "a", "password": "b"}, "no passwords")]
 )
 async def test_the_remedy_for_a_rejection_fits_the_credentials(api: Api, monkeypatch, user: dict, says: str) -> None:
-    monkeypatch.setattr("incident_commander.kube.client._PAUSES_SECONDS", (0,))
+    monkeypatch.setattr("incident_commander.platforms.kubernetes.client.client._PAUSES_SECONDS", (0,))
     api.status = 401
     assert says in (await api.check(user)).detail

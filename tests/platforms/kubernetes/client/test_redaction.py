@@ -5,10 +5,10 @@ from datetime import UTC, datetime
 
 import pytest
 
-from incident_commander.domain.cluster import KINDS, ClusterState, Event, Pod, StoredRevision, Workload
-from incident_commander.domain.cluster.revisions import RESTARTED, same_release
-from incident_commander.kube.redaction import redacted
-from incident_commander.kube.variables import Redactor, public_part
+from incident_commander.core.kubernetes import KINDS, ClusterState, Event, Pod, StoredRevision, Workload
+from incident_commander.core.kubernetes.revisions import RESTARTED, same_release
+from incident_commander.platforms.kubernetes.client.redaction import redacted
+from incident_commander.platforms.kubernetes.client.variables import Redactor, public_part
 
 
 def state_of(*documents):

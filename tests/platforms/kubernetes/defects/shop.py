@@ -3,10 +3,10 @@
 from copy import deepcopy
 from datetime import UTC, datetime, timedelta
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.analysis.cluster import defects_in
-from incident_commander.domain.cluster import KINDS, ClusterState, Custom
-from incident_commander.domain.telemetry import AlertSignal, LogRecord, Observations, Window
+from incident_commander.core.kubernetes import KINDS, ClusterState, Custom
+from incident_commander.core.telemetry import AlertSignal, LogRecord, Observations, Window
+from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.platforms.kubernetes.defects import defects_in
 
 NOW = datetime(2026, 3, 4, 12, 0, tzinfo=UTC)
 DAYS = 3 * 24 * 60

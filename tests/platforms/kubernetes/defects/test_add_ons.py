@@ -4,7 +4,7 @@ from copy import deepcopy
 
 import pytest
 
-from incident_commander.domain.cluster import Custom
+from incident_commander.core.kubernetes import Custom
 
 from .shop import Shop, ago, condition, ended
 from .test_checks import nodes

@@ -7,12 +7,12 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from incident_commander.agents.diagnosis import diagnose
-from incident_commander.analysis.root_cause.leads import leads_in
-from incident_commander.domain.cluster import quantity, quantity_text
-from incident_commander.domain.cluster.revisions import RESTARTED
-from incident_commander.domain.telemetry import LogRecord, MetricSeries
-from incident_commander.telemetry.kubernetes.topology import topology_of
+from incident_commander.core.kubernetes import quantity, quantity_text
+from incident_commander.core.kubernetes.revisions import RESTARTED
+from incident_commander.core.telemetry import LogRecord, MetricSeries
+from incident_commander.diagnosis.root_cause.leads import leads_in
+from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.platforms.kubernetes.telemetry.topology import topology_of
 
 from .shop import DAYS, NOW, Shop, condition, ended
 from .test_checks import REFUSED, pull, quota, scale_to_zero

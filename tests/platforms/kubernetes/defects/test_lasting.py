@@ -5,9 +5,9 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.analysis.cluster.defects import causes_in
-from incident_commander.analysis.cluster.view import Cluster
-from incident_commander.analysis.defects.lasting import lasting
+from incident_commander.diagnosis.defects.lasting import lasting
+from incident_commander.platforms.kubernetes.defects.defects import causes_in
+from incident_commander.platforms.kubernetes.defects.view import Cluster
 from incident_commander.telemetry.case_folder.cluster import read_clusters
 from tests.lab.eks import CASES
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from incident_commander.analysis.cluster.operators import Operators
-from incident_commander.analysis.cluster.view import Cluster
+from incident_commander.platforms.kubernetes.defects.operators import Operators
+from incident_commander.platforms.kubernetes.defects.view import Cluster
 
 from .shop import Shop, condition
 

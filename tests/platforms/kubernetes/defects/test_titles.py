@@ -5,12 +5,12 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.agents.cures import identity
-from incident_commander.analysis.cluster.defects import causes_in
-from incident_commander.analysis.cluster.effects import without_effects
-from incident_commander.analysis.cluster.view import Cluster
-from incident_commander.analysis.risks import risk_of_defect
-from incident_commander.domain.findings import Defect
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.diagnosis.risks import risk_of_defect
+from incident_commander.fixes.agents.cures import identity
+from incident_commander.platforms.kubernetes.defects.defects import causes_in
+from incident_commander.platforms.kubernetes.defects.effects import without_effects
+from incident_commander.platforms.kubernetes.defects.view import Cluster
 
 from .shop import NOW, Shop
 from .test_checks import FAULTS

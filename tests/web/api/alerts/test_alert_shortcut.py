@@ -3,10 +3,10 @@
 import httpx
 import pytest
 
-from incident_commander.api import shortcut_of
-from incident_commander.ingest import Intake, Overloaded
+from incident_commander.alerts import Intake, Overloaded
+from incident_commander.web.api import shortcut_of
 
-from .served import CHECKOUT, assert_refused, client_of, webhook
+from ..served import CHECKOUT, assert_refused, client_of, webhook
 
 PATH = "/api/alerts/alertmanager"
 JSON = {"Content-Type": "application/json"}

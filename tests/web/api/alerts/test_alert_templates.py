@@ -5,8 +5,9 @@ import re
 
 import pytest
 
-from ..loopback.template_senders import ODD_TEXT, RECORDING, template, templates_digest
-from .served import Served
+from tests.loopback.template_senders import ODD_TEXT, RECORDING, template, templates_digest
+
+from ..served import Served
 
 RECORDED = json.loads(RECORDING.read_text())
 

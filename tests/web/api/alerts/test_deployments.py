@@ -11,21 +11,21 @@ from urllib.parse import urlencode
 import pytest
 import yaml
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.domain.telemetry import Window
-from incident_commander.ingest import parse_generic
-from incident_commander.ingest.deployments import parse_deployment
-from incident_commander.ingest.stages import stage_named
-from incident_commander.response.observe import observe
+from incident_commander.alerts import parse_generic
+from incident_commander.alerts.deployments import parse_deployment
+from incident_commander.alerts.naming.stages import stage_named
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Window
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import observe
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 from incident_commander.telemetry.repositories.history import replaced_revisions
 from incident_commander.telemetry.repositories.revisions import revision_of
 from incident_commander.telemetry.unconfigured import live_environment
+from tests.core.access.team import team_in
+from tests.running import REPOSITORY
 
-from ..access.team import team_in
-from ..running import REPOSITORY
-from .served import assert_refused
+from ..served import assert_refused
 
 PATH = "/v2/change/enqueue"
 NOW = datetime.now(UTC).replace(microsecond=0)

@@ -5,8 +5,9 @@ from datetime import UTC, datetime
 
 import pytest
 
-from ..running import REPOSITORY
-from .served import Served
+from tests.running import REPOSITORY
+
+from ..served import Served
 
 _CURL = re.compile(r"^curl -sS http://127\.0\.0\.1:8000(\S+)([^\n]*?) -d '(.*?\n\})'$", re.DOTALL | re.MULTILINE)
 _NOW = """'"$(date -u +%Y-%m-%dT%H:%M:%SZ)"'"""

@@ -7,17 +7,17 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.agents import diagnosis
-from incident_commander.agents.case import Case
-from incident_commander.domain.base import JsonObject
-from incident_commander.domain.telemetry import Window
-from incident_commander.response.observe import observe
+from incident_commander.core.base import JsonObject
+from incident_commander.core.telemetry import Window
+from incident_commander.fixes.agents import diagnosis
+from incident_commander.fixes.agents.case import Case
+from incident_commander.incidents.collecting.observe import observe
+from tests.alerts.alarms import event
+from tests.alerts.payloads import payload
+from tests.alerts.sources.sns_sender import stamp
 
-from ..ingest.alarms import event
-from ..ingest.payloads import payload
-from ..ingest.sns_sender import stamp
-from .aws_doors import AwsDoors, aws_doors
-from .served import assert_refused
+from ..aws_doors import AwsDoors, aws_doors
+from ..served import assert_refused
 
 YEARS = Window(start=datetime(1970, 1, 1, tzinfo=UTC), end=datetime(2100, 1, 1, tzinfo=UTC))
 

@@ -6,10 +6,10 @@ from datetime import UTC, datetime, timedelta
 import httpx
 import pytest
 
-from incident_commander.domain.base import JsonObject
+from incident_commander.core.base import JsonObject
+from tests.alerts.sources.test_generic import ALERT, cloud_event
 
-from ..ingest.test_generic import ALERT, cloud_event
-from .served import Served, assert_refused, webhook
+from ..served import Served, assert_refused, webhook
 
 ROUTE = "/api/alerts/generic"
 

@@ -7,9 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import JsonValue
 
-from incident_commander.api.json_steps import loads_in_steps
-
-from ..ingest.test_parsers import json_values
+from incident_commander.web.api.alerts.json_steps import loads_in_steps
+from tests.alerts.test_parsers import json_values
 
 
 @given(json_values, st.sampled_from([None, 1]), st.booleans())

@@ -2,13 +2,13 @@
 
 from pathlib import Path
 
-from incident_commander.api import ApiServices, build_api
-from incident_commander.ingest import Intake
+from incident_commander.alerts import Intake
+from incident_commander.web.api import ApiServices, build_api
+from tests.alerts.test_sender_files import PROBE, PROBES, example, loaded
+from tests.alerts.worlds import Worlds
 
-from ..ingest.test_sender_files import PROBE, PROBES, example, loaded
-from ..ingest.worlds import Worlds
-from .acting import authenticator
-from .served import Served, client_of
+from ..acting import authenticator
+from ..served import Served, client_of
 from .test_generic import ROUTE, became, post
 
 

@@ -9,14 +9,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.api import json_size
-from incident_commander.api.json_size import TooManyValues, ValueCounter
-from incident_commander.api.lost_alerts import LostAlerts
-from incident_commander.api.wrong_paths import ENDPOINTS
-from incident_commander.bench.large_body import SHAPES, measure_large_body
-from incident_commander.bench.served import served as product_served
+from incident_commander.bench.performance.large_body import SHAPES, measure_large_body
+from incident_commander.bench.performance.served import served as product_served
+from incident_commander.web.api.alerts import json_size
+from incident_commander.web.api.alerts.json_size import TooManyValues, ValueCounter
+from incident_commander.web.api.alerts.lost_alerts import LostAlerts
+from incident_commander.web.api.alerts.wrong_paths import ENDPOINTS
 
-from .served import CHECKOUT, assert_refused, webhook
+from ..served import CHECKOUT, assert_refused, webhook
 
 ALERTS = "/api/alerts/alertmanager"
 EMPTY_ALERTS = '{"alerts":[' + "{}," * 130_000 + "{}]}"

@@ -7,18 +7,18 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.access.identity import Identity
-from incident_commander.api import ApiServices, LostAlerts, build_api
-from incident_commander.domain.settings import Settings
-from incident_commander.ingest import Intake, integration
-from incident_commander.response.people.permission import Permission
+from incident_commander.alerts import Intake, integration
+from incident_commander.core.access.identity import Identity
+from incident_commander.core.settings import Settings
+from incident_commander.incidents.people.permission import Permission
+from incident_commander.web.api import ApiServices, LostAlerts, build_api
+from tests.alerts.worlds import Worlds
+from tests.core.store.databases import opened
+from tests.oncall.team import team
 
-from ..ingest.worlds import Worlds
-from ..paging.team import team
-from ..store.databases import opened
-from .acting import authenticator
-from .operations import MockedOperations
-from .served import CHECKOUT, client_of, webhook
+from ..acting import authenticator
+from ..operations import MockedOperations
+from ..served import CHECKOUT, client_of, webhook
 
 SECRET, KEY = "s" * 24, "k" * 32
 EVENT = {"routing_key": KEY, "event_action": "trigger", "payload": {}}

@@ -8,19 +8,19 @@ from urllib.parse import quote
 import httpx
 import pytest
 
-from incident_commander.api import ApiServices, build_api
-from incident_commander.domain.settings import Settings
-from incident_commander.ingest import Intake, intake
-from incident_commander.ingest.opsgenie import heartbeats
-from incident_commander.ingest.opsgenie.alerts import fields_of, read_alert
-from incident_commander.ui.hosting.proxy import BehindProxy
+from incident_commander.alerts import Intake, intake
+from incident_commander.alerts.opsgenie import heartbeats
+from incident_commander.alerts.opsgenie.alerts import fields_of, read_alert
+from incident_commander.core.settings import Settings
+from incident_commander.web.api import ApiServices, build_api
+from incident_commander.web.ui.hosting.proxy import BehindProxy
+from tests.alerts.worlds import SetClock, Worlds
+from tests.core.access.team import team_in
+from tests.core.store.databases import opened
 
-from ..access.team import team_in
-from ..ingest.worlds import SetClock, Worlds
-from ..store.databases import opened
-from .acting import authenticator
-from .operations import MockedOperations
-from .served import assert_refused, client_of
+from ..acting import authenticator
+from ..operations import MockedOperations
+from ..served import assert_refused, client_of
 
 KEY = "5d0c1b9e-7a43-4f0e-9c55-2b8e6f1a7d30"
 OWN, OTHER = {"Authorization": f"GenieKey {KEY}"}, {"Authorization": "GenieKey another-key"}

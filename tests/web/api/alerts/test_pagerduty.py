@@ -8,21 +8,21 @@ from pathlib import Path
 import httpx
 import pytest
 
-from incident_commander.api import build_api
-from incident_commander.api.services import ApiServices
-from incident_commander.composition import build
-from incident_commander.domain.base import IncidentId, JsonObject
-from incident_commander.domain.settings import Settings
-from incident_commander.domain.telemetry import Window
-from incident_commander.ingest import Intake, integration
-from incident_commander.store import Database
+from incident_commander.alerts import Intake, integration
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
+from incident_commander.core.telemetry import Window
+from incident_commander.server.composition import build
+from incident_commander.web.api import build_api
+from incident_commander.web.api.services import ApiServices
+from tests.alerts.sources.test_pagerduty import KEY, LISTED, OTHER_KEY, event, of_group, payload
+from tests.alerts.worlds import Worlds
+from tests.core.store.databases import opened
 
-from ..ingest.test_pagerduty import KEY, LISTED, OTHER_KEY, event, of_group, payload
-from ..ingest.worlds import Worlds
-from ..store.databases import opened
-from .acting import authenticator
-from .operations import MockedOperations
-from .served import assert_refused, webhook
+from ..acting import authenticator
+from ..operations import MockedOperations
+from ..served import assert_refused, webhook
 
 
 async def nobody(_: IncidentId) -> None:

@@ -10,15 +10,15 @@ from pathlib import Path
 import httpx
 import pytest
 
-from incident_commander.api import body as reading
-from incident_commander.domain.base import JsonObject
-from incident_commander.ingest.limits import MAX_ALERTS
+from incident_commander.alerts.parsing.limits import MAX_ALERTS
+from incident_commander.core.base import JsonObject
+from incident_commander.web.api.alerts import body as reading
+from tests.core.store.databases import sqlite_home
+from tests.incidents.serving import commander
+from tests.loopback.receiver import receiving
+from tests.running import wait_until
 
-from ..loopback.receiver import receiving
-from ..response.serving import commander
-from ..running import wait_until
-from ..store.databases import sqlite_home
-from .served import CHECKOUT, Served, assert_refused, webhook
+from ..served import CHECKOUT, Served, assert_refused, webhook
 
 ENVELOPE: JsonObject = {"Type": "Notification", "TopicArn": "arn:aws:sns:eu-west-1:111122223333:alarms"}
 

@@ -8,14 +8,14 @@ import httpx
 import pytest
 from pydantic import JsonValue
 
-from incident_commander.domain.base import JsonObject
-from incident_commander.ingest import MAX_BODY_BYTES, SnsRefused, SnsUnavailable
+from incident_commander.alerts import MAX_BODY_BYTES, SnsRefused, SnsUnavailable
+from incident_commander.core.base import JsonObject
+from tests.alerts.alarms import event, message
+from tests.alerts.payloads import payload
+from tests.alerts.sources.sns_sender import SUBSCRIBE_URL, confirmation, envelope, stamp
 
-from ..ingest.alarms import event, message
-from ..ingest.payloads import payload
-from ..ingest.sns_sender import SUBSCRIBE_URL, confirmation, envelope, stamp
-from .aws_doors import AwsDoors, aws_doors
-from .served import assert_refused
+from ..aws_doors import AwsDoors, aws_doors
+from ..served import assert_refused
 
 
 @pytest.fixture

@@ -8,9 +8,9 @@ import pytest
 from starlette.staticfiles import StaticFiles
 from starlette.testclient import TestClient
 
-from incident_commander.ui.hosting.build import BASE_PLACEHOLDER, pages_folder
-from incident_commander.ui.hosting.cache import locked
-from incident_commander.ui.hosting.pending import PendingPages
+from incident_commander.web.ui.hosting.build import BASE_PLACEHOLDER, pages_folder
+from incident_commander.web.ui.hosting.cache import locked
+from incident_commander.web.ui.hosting.pending import PendingPages
 from tests import http_client
 from tests.forked import ForkedGroup
 from tests.http_server import QuietHandler, http_server
@@ -40,7 +40,9 @@ def test_alerts_are_paged_during_the_build_and_after_it_fails(tmp_path):
         env["IC_NOTIFY_URLS"] = json.dumps([channel.replace("http", "json")])
         with locked(cache / "tools/build.lock"):  # the build waits for this lock
             (cache / "tools/project").write_text("A file in place of this folder makes the build fail.")
-            server = stack.enter_context(ForkedGroup(["incident_commander.cli.server"], log=tmp_path / "log", env=env))
+            server = stack.enter_context(
+                ForkedGroup(["incident_commander.server.cli.server"], log=tmp_path / "log", env=env)
+            )
             server.wait_until(lambda: http_client.get(f"{url}/health/ready").is_success, 120, "the server")
             assert_paged("checkout")
             notice = http_client.get(f"{url}/ops")

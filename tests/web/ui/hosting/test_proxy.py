@@ -3,8 +3,8 @@
 import pytest
 from pydantic import ValidationError
 
-from incident_commander.domain.settings import Settings
-from incident_commander.ui.hosting.proxy import BehindProxy
+from incident_commander.core.settings import Settings
+from incident_commander.web.ui.hosting.proxy import BehindProxy
 
 SETTINGS = Settings(
     public_url="https://Example.test:443/sub/",

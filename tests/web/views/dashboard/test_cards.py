@@ -1,13 +1,13 @@
 """The cards and the vote at each moment of a response."""
 
-from incident_commander.domain.ballot import Judgement
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.findings import Anomaly, Diagnosis
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.texts.wording import NO_ACTION_HELPS, vote_reason
-from incident_commander.views.dashboard.cards import agent_cards
-from incident_commander.views.dashboard.vote import vote_view
-from tests.ui import story
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.findings import Anomaly, Diagnosis
+from incident_commander.core.fixes.ballot import Judgement
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts.wording import NO_ACTION_HELPS, vote_reason
+from incident_commander.web.views.dashboard.cards import agent_cards
+from incident_commander.web.views.dashboard.vote import vote_view
+from tests.web.ui import story
 
 ANOMALY = Anomaly(
     service=story.DATABASE, metric="connections", unit="count", score=0.9, direction="up", onset=story.at(0),

@@ -7,28 +7,28 @@ from unittest.mock import AsyncMock, Mock, patch
 import pytest
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from incident_commander.access import Operator
-from incident_commander.access.identity import Identity
-from incident_commander.access.rights import Rights
-from incident_commander.business.periods import period_of
-from incident_commander.business.results import LedgerResults
-from incident_commander.domain.ballot import Quarantined
-from incident_commander.domain.base import IncidentId
-from incident_commander.domain.event import INSTALLATION
-from incident_commander.store.manual_changes import append
-from incident_commander.ui import services
-from incident_commander.ui.dashboard.reset import ResetState
-from incident_commander.ui.operator import CALLER, OperatorState
-from incident_commander.views.dashboard import reading
-from incident_commander.views.dashboard.key_figures import key_figures
-from incident_commander.views.pages.address import Address
-from incident_commander.views.pages.reading import Pages
-from incident_commander.views.real_actions import real_actions
-from tests.access.team import team_in
-from tests.business import ledgers
-from tests.ui import story
-from tests.ui.test_operator import Session
-from tests.ui.test_states import entered
+from incident_commander.core.access import Operator
+from incident_commander.core.access.identity import Identity
+from incident_commander.core.access.rights import Rights
+from incident_commander.core.base import IncidentId
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.fixes.ballot import Quarantined
+from incident_commander.core.store.manual_changes import append
+from incident_commander.incidents.impact.periods import period_of
+from incident_commander.incidents.impact.results import LedgerResults
+from incident_commander.web.ui import services
+from incident_commander.web.ui.dashboard.reset import ResetState
+from incident_commander.web.ui.operator import CALLER, OperatorState
+from incident_commander.web.views.dashboard import loading as reading
+from incident_commander.web.views.dashboard.key_figures import key_figures
+from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.loading import Pages
+from incident_commander.web.views.real_actions import real_actions
+from tests.core.access.team import team_in
+from tests.incidents.impact import ledgers
+from tests.web.ui import story
+from tests.web.ui.test_operator import Session
+from tests.web.ui.test_states import entered
 
 from .test_cards import RESPONSE
 
@@ -209,7 +209,7 @@ async def test_setup_is_closed_to_a_role_for_some_services(team, role, closed):
     identity = Identity(team.commander.settings, team.commander.database, team.commander.access)
     caller = CALLER.set(Operator("Lim", "", Rights.of([role], {})))
     try:
-        with patch("incident_commander.ui.operator.access", return_value=Mock(identity=identity)):
+        with patch("incident_commander.web.ui.operator.access", return_value=Mock(identity=identity)):
             await OperatorState.event_handlers["resume"].fn(state)
     finally:
         CALLER.reset(caller)

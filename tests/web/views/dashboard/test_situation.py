@@ -5,14 +5,14 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.domain.notification import NotifiedState
-from incident_commander.paging.decisions.histories import standing
-from incident_commander.response.assignment import hand_over, take
-from incident_commander.views.pages.address import Address
-from incident_commander.views.pages.reading import Pages
-from tests.access.team import team_in
-from tests.store.databases import incident
-from tests.ui import story
+from incident_commander.core.oncall.notification import NotifiedState
+from incident_commander.incidents.people.assignment import hand_over, take
+from incident_commander.oncall.decisions.histories import standing
+from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.loading import Pages
+from tests.core.access.team import team_in
+from tests.core.store.databases import incident
+from tests.web.ui import story
 
 from .test_reading import close, respond
 

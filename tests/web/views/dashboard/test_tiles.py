@@ -1,11 +1,11 @@
 """A tile names who did the work, and never adds real and practice incidents up."""
 
-from incident_commander.business.usage import Call
-from incident_commander.domain.provenance import Provenance
-from incident_commander.reasoning.services import configured
-from incident_commander.views.dashboard.tiles import AiWork, ai_tiles
-from tests.api.used import LISTED, called, reported
-from tests.ui import story
+from incident_commander.core.provenance import Provenance
+from incident_commander.incidents.impact.usage import Call
+from incident_commander.llm.services import configured
+from incident_commander.web.views.dashboard.tiles import AiWork, ai_tiles
+from tests.web.api.used import LISTED, called, reported
+from tests.web.ui import story
 
 AWS = Provenance(kind="live", source="aws")
 

@@ -2,9 +2,8 @@
 
 from datetime import datetime, timedelta
 
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.telemetry import Gap, MetricTrace, Window
-from incident_commander.domain.telemetry_summary import (
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.diagnosis.telemetry_summary import (
     EventItem,
     FactItem,
     LogItem,
@@ -13,7 +12,8 @@ from incident_commander.domain.telemetry_summary import (
     ServiceSummary,
     TelemetrySummary,
 )
-from tests.store.databases import NOON
+from incident_commander.core.telemetry import Gap, MetricTrace, Window
+from tests.core.store.databases import NOON
 
 MINUTES, ONSET_MINUTE = 20, 14
 START = NOON - timedelta(minutes=ONSET_MINUTE + 1)

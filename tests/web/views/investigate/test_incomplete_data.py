@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from incident_commander.views.investigate.tab import investigate_view
+from incident_commander.web.views.investigate.tab import investigate_view
 
 from .sample import SUMMARY, log, metric, period, trace
 from .test_tab import address_of, data_of, tab

@@ -7,23 +7,23 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import AlertSignal, Gap, Snapshot
-from incident_commander.domain.telemetry_summary import EventKind, FactOrigin, ServiceSummary, item_id
-from incident_commander.domain.texts.reader_zone import reading_in
+from incident_commander.core.diagnosis.telemetry_summary import EventKind, FactOrigin, ServiceSummary, item_id
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import AlertSignal, Gap, Snapshot
+from incident_commander.core.texts.reader_zone import reading_in
+from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.telemetry.unconfigured import live_environment
-from incident_commander.views.investigate.axis import Axis
-from incident_commander.views.investigate.clues import clue_rows
-from incident_commander.views.investigate.excerpts import excerpt
-from incident_commander.views.investigate.plots import line_plot
-from incident_commander.views.investigate.rows import EVENT_NAMES, ORIGIN_NAMES
-from incident_commander.views.investigate.selection import Selection
-from incident_commander.views.investigate.tab import investigate_view, precedence
-from incident_commander.views.pages.address import Address
-from incident_commander.views.pages.incident_data import IncidentData
-from tests.store.databases import NOON, alert, incident
-from tests.ui import story
+from incident_commander.web.views.investigate.axis import Axis
+from incident_commander.web.views.investigate.clues import clue_rows
+from incident_commander.web.views.investigate.excerpts import excerpt
+from incident_commander.web.views.investigate.plots import line_plot
+from incident_commander.web.views.investigate.rows import EVENT_NAMES, ORIGIN_NAMES
+from incident_commander.web.views.investigate.selection import Selection
+from incident_commander.web.views.investigate.tab import investigate_view, precedence
+from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.incident.data import IncidentData
+from tests.core.store.databases import NOON, alert, incident
+from tests.web.ui import story
 
 from .sample import FULL_DISK, INCONCLUSIVE, SUMMARY, log, metric, period, trace
 

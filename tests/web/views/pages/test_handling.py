@@ -5,14 +5,14 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.domain.plan import Action
-from incident_commander.ui.ops.commands import _order, carry_out
-from incident_commander.views.pages.address import Address
-from incident_commander.views.pages.candidates import candidates
-from incident_commander.views.pages.incident import top_view
-from incident_commander.views.pages.questions import search
-from incident_commander.views.pages.reading import Pages
-from tests.access.team import team_in
+from incident_commander.core.fixes.plan import Action
+from incident_commander.web.ui.ops.incident.commands import _order, carry_out
+from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.candidates import candidates
+from incident_commander.web.views.pages.incident.page import top_view
+from incident_commander.web.views.pages.incident.questions import search
+from incident_commander.web.views.pages.loading import Pages
+from tests.core.access.team import team_in
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 

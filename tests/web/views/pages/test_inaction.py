@@ -4,19 +4,19 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.agents.postmortem import postmortem
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.settings import RECORDINGS
-from incident_commander.domain.texts.diagnosis_texts import finding_statement
-from incident_commander.paging.incident_text import cause_summary
-from incident_commander.replay.recording import load_recording
-from incident_commander.response.observe import NO_TELEMETRY
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.settings import RECORDINGS
+from incident_commander.core.texts.diagnosis_texts import finding_statement
+from incident_commander.demo.replay.recording import load_recording
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import NO_TELEMETRY
+from incident_commander.incidents.postmortem import postmortem
+from incident_commander.oncall.incident_text import cause_summary
 from incident_commander.telemetry.unconfigured import live_environment
-from incident_commander.views.pages.inaction import obstacle
-from incident_commander.views.pages.incident_data import IncidentData
-from incident_commander.views.pages.now import answers_view
-from incident_commander.views.pages.questions import search
+from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.pages.incident.inaction import obstacle
+from incident_commander.web.views.pages.incident.now import answers_view
+from incident_commander.web.views.pages.incident.questions import search
 
 CONNECTED = replace(live_environment(DenyAll(), metrics=object()), executor=object())
 

@@ -4,14 +4,14 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.domain.settings import RECORDINGS
-from incident_commander.domain.telemetry import AlertTrace, Change, Window
-from incident_commander.replay.recording import load_recording
-from incident_commander.views.pages.incident import tab_view
-from incident_commander.views.pages.incident_data import IncidentData
-from incident_commander.views.pages.questions import search
-from incident_commander.views.pages.topology import topology_view
-from tests.ui import story
+from incident_commander.core.settings import RECORDINGS
+from incident_commander.core.telemetry import AlertTrace, Change, Window
+from incident_commander.demo.replay.recording import load_recording
+from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.pages.incident.page import tab_view
+from incident_commander.web.views.pages.incident.questions import search
+from incident_commander.web.views.pages.topology import topology_view
+from tests.web.ui import story
 
 
 @pytest.fixture(scope="module")

@@ -8,19 +8,19 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.domain.manual import Silence
-from incident_commander.paging.silenced import silenced_incidents
-from incident_commander.paging.silences import IncidentSilenceAsked, silence_incident
-from incident_commander.response.assignment import take
-from incident_commander.store import Database
-from incident_commander.store.incident_list import Filters, Moment, Responder
-from incident_commander.store.manual_changes import append
-from incident_commander.store.migrations import downgrade, migrate
-from incident_commander.views.pages.address import Address
-from incident_commander.views.pages.attention import newest_news
-from incident_commander.views.pages.incident_list import incident_list
-from tests.store.databases import alert, incident
-from tests.ui import story
+from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.store import Database
+from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.migrations import downgrade, migrate
+from incident_commander.core.store.repositories.incident_list import Filters, Moment, Responder
+from incident_commander.incidents.people.assignment import take
+from incident_commander.oncall.silenced import silenced_incidents
+from incident_commander.oncall.silences import IncidentSilenceAsked, silence_incident
+from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.attention import newest_news
+from incident_commander.web.views.pages.incident_list import incident_list
+from tests.core.store.databases import alert, incident
+from tests.web.ui import story
 
 NOW = datetime.now(UTC)
 OPEN = {

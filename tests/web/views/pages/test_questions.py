@@ -8,18 +8,18 @@ from functools import cache
 import numpy as np
 import pytest
 
-from incident_commander.actions.policy import DenyAll
-from incident_commander.domain.model_investigation import ModelInvestigation, SuggestedCause
-from incident_commander.domain.plan import Action
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.settings import RECORDINGS
-from incident_commander.domain.telemetry import MetricSeries, Observations, Topology, Window
-from incident_commander.replay.recording import load_recording
-from incident_commander.response.observe import NO_TELEMETRY
-from incident_commander.response.snapshots import _snapshot
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.llm.investigation import ModelInvestigation, SuggestedCause
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.settings import RECORDINGS
+from incident_commander.core.telemetry import MetricSeries, Observations, Topology, Window
+from incident_commander.demo.replay.recording import load_recording
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.collecting.observe import NO_TELEMETRY
+from incident_commander.incidents.collecting.snapshots import _snapshot
 from incident_commander.telemetry.unconfigured import live_environment
-from incident_commander.views.pages.incident_data import IncidentData
-from incident_commander.views.pages.questions import search
+from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.pages.incident.questions import search
 
 from .test_inaction import escalated
 

@@ -8,19 +8,19 @@ from unittest.mock import AsyncMock, patch
 
 import pytest
 
-from incident_commander.business.periods import period_of
-from incident_commander.domain.plan import Action
-from incident_commander.domain.risk import TrackedRisk
-from incident_commander.response.fix_ahead import FixAhead
-from incident_commander.risks.service import ScanSource
-from incident_commander.store.risks import add_outcome, put_risk
-from incident_commander.views.dashboard.cards import IncidentLink, agent_cards, with_risk
-from incident_commander.views.pages.address import Address
-from incident_commander.views.pages.reading import Pages
-from incident_commander.views.pages.risks import risk_plot
-from incident_commander.views.reports.executive import executive_report
-from tests.access.team import team_in
-from tests.business import ledgers
+from incident_commander.core.diagnosis.risk import TrackedRisk
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.store.repositories.risks import add_outcome, put_risk
+from incident_commander.incidents.impact.periods import period_of
+from incident_commander.incidents.risks.fix_ahead import FixAhead
+from incident_commander.incidents.risks.service import ScanSource
+from incident_commander.web.views.dashboard.cards import IncidentLink, agent_cards, with_risk
+from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.loading import Pages
+from incident_commander.web.views.pages.risks import risk_plot
+from incident_commander.web.views.reports.executive import executive_report
+from tests.core.access.team import team_in
+from tests.incidents.impact import ledgers
 
 
 def filling_disk(service, hours, **fields):

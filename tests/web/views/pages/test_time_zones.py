@@ -7,13 +7,13 @@ from zoneinfo import ZoneInfo
 import pytest
 from pydantic import BaseModel
 
-from incident_commander.domain.base import utc_now
-from incident_commander.domain.texts.reader_zone import reading_in
-from incident_commander.views.local_times import VERBATIM, with_local_times
-from incident_commander.views.pages.address import PATHS, RECORDING, TABS, Address
-from incident_commander.views.pages.reading import Pages
-from incident_commander.views.recording.folder import RecordingsFolder
-from tests.access.team import team_in
+from incident_commander.core.base import utc_now
+from incident_commander.core.texts.reader_zone import reading_in
+from incident_commander.web.views.local_times import VERBATIM, with_local_times
+from incident_commander.web.views.pages.address import PATHS, RECORDING, TABS, Address
+from incident_commander.web.views.pages.loading import Pages
+from incident_commander.web.views.recording.folder import RecordingsFolder
+from tests.core.access.team import team_in
 from tests.running import REPOSITORY
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
@@ -93,6 +93,6 @@ async def test_the_documents_that_a_reader_edits_and_copies_are_the_same_in_ever
 
 def test_no_component_labels_a_time_as_utc():
     label = re.compile(r'"( ?UTC[ .:]*|[^"]* \(UTC\))"')
-    components = (REPOSITORY / "incident_commander" / "ui").rglob("*.py")
+    components = (REPOSITORY / "incident_commander" / "web" / "ui").rglob("*.py")
     lines = (f"{path.name}: {line.strip()}" for path in components for line in path.read_text("utf-8").splitlines())
     assert [line for line in lines if label.search(line) and "partition(" not in line] == []

@@ -5,18 +5,18 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.agents.postmortem import postmortem
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import Gap, MetricTrace, Snapshot
-from incident_commander.domain.texts.diagnosis_texts import quotation_lines
-from incident_commander.views.pages.incident import tab_view
-from incident_commander.views.pages.incident_data import IncidentData
-from incident_commander.views.pages.now import answers_view
-from tests.analysis.observations.test_walk import FAILING, POOL_FULL, found
-from tests.ui import story
-from tests.views.test_known_place import LOCATED, record_of
-from tests.views.test_titles import NO_TRACES, TIMEOUT
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Gap, MetricTrace, Snapshot
+from incident_commander.core.texts.diagnosis_texts import quotation_lines
+from incident_commander.incidents.postmortem import postmortem
+from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.pages.incident.now import answers_view
+from incident_commander.web.views.pages.incident.page import tab_view
+from tests.diagnosis.observations.test_walk import FAILING, POOL_FULL, found
+from tests.web.ui import story
+from tests.web.views.test_known_place import LOCATED, record_of
+from tests.web.views.test_titles import NO_TRACES, TIMEOUT
 
 UNKNOWN = Diagnosis(verdict="inconclusive")
 CONFIRMED = LOCATED.updated({"verdict": "confirmed"})

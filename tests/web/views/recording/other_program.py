@@ -1,6 +1,6 @@
 """A program that is called like `incident-commander scenario record`, and does what its seed says.
 
-python -m tests.views.recording.other_program RECORDING SIGNS scenario record NAME --seed N --out FILE --progress
+python -m tests.web.views.recording.other_program RECORDING SIGNS scenario record NAME --seed N --out FILE --progress
 
 RECORDING is the file to hand over; in the folder SIGNS it leaves files that tell a test how far it has come.
 """

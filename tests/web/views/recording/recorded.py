@@ -1,18 +1,18 @@
-"""The story of `tests.ui.story` as a recording that holds: signed ballots, a counted certificate, a chain of events."""
+"""The story of `tests.web.ui.story` as a valid recording, with signed ballots, a certificate and a chain of events."""
 
-from incident_commander.consensus.poll import Poll, Submission
-from incident_commander.consensus.rule import rule
-from incident_commander.consensus.tally import tally
-from incident_commander.domain.ballot import VOTERS, Ballot, Judgement, SignedBallot, Voter
-from incident_commander.domain.base import Digest, JsonObject
-from incident_commander.domain.event import AgentRun, Event, EventKind, NewEvent, Update
-from incident_commander.domain.findings import Anomaly, Evidence
-from incident_commander.domain.plan import Plan
-from incident_commander.domain.telemetry import Gap
-from incident_commander.replay.recording import MetricTrace, Producer, Recording
-from incident_commander.store.chain import GENESIS, chained
-from tests.consensus.ballot_box import KEYS
-from tests.ui import recorded, story
+from incident_commander.core.base import Digest, JsonObject
+from incident_commander.core.diagnosis.findings import Anomaly, Evidence
+from incident_commander.core.event import AgentRun, Event, EventKind, NewEvent, Update
+from incident_commander.core.fixes.ballot import VOTERS, Ballot, Judgement, SignedBallot, Voter
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.store.chain import GENESIS, chained
+from incident_commander.core.telemetry import Gap
+from incident_commander.demo.replay.recording import MetricTrace, Producer, Recording
+from incident_commander.fixes.consensus.poll import Poll, Submission
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.tally import tally
+from tests.fixes.consensus.ballot_box import KEYS
+from tests.web.ui import recorded, story
 
 POOL = Anomaly(
     service=story.DATABASE,

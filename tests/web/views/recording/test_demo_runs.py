@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.domain.incident import STAGES
-from incident_commander.replay.recording import Recording, write_recording
-from incident_commander.views.progress import Progress
-from incident_commander.views.recording.demo_runs import AT_ONCE, DemoRuns, RunFailed, TooManyRuns
+from incident_commander.core.incident import STAGES
+from incident_commander.demo.replay.recording import Recording, write_recording
+from incident_commander.web.views.progress import Progress
+from incident_commander.web.views.recording.demo_runs import AT_ONCE, DemoRuns, RunFailed, TooManyRuns
+from tests.real_run import SCENARIO, SEED, RealRun
+from tests.running import wait_until
 
-from ...real_run import SCENARIO, SEED, RealRun
-from ...running import wait_until
 from .other_program import DIES, FORGETS, HANGS, IS_KILLED, TRUNCATES, WAITS, WELL
 
 Seen = list[Progress | Recording]
@@ -32,7 +32,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def program(folder: Path, stored_recording: Recording) -> tuple[str, ...]:
     """A program that hands over a recording, or fails to."""
     write_recording(stored_recording, folder / "given.json")
-    return (sys.executable, "-m", "tests.views.recording.other_program", str(folder / "given.json"), str(folder))
+    return (sys.executable, "-m", "tests.web.views.recording.other_program", str(folder / "given.json"), str(folder))
 
 
 async def watch(runs: DemoRuns, seed: int, seen: Seen | None = None) -> Seen:

@@ -6,11 +6,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.views.recording.evidence import NoSuchClaim, evidence_view
-from incident_commander.views.recording.reasoning import reasoning_view
-from tests.ui import story
-from tests.ui.recorded import recording as quiet_recording
-from tests.views.recording import recorded
+from incident_commander.web.views.recording.evidence import NoSuchClaim, evidence_view
+from incident_commander.web.views.recording.reasoning import reasoning_view
+from tests.web.ui import story
+from tests.web.ui.recorded import recording as quiet_recording
+from tests.web.views.recording import recorded
 
 RECORDING = recorded.recording()
 

@@ -5,10 +5,14 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.replay.recording import MAX_RECORDING_BYTES, Recording, UnreadableRecording, write_recording
-from incident_commander.views.recording.folder import RecordingsFolder
-
-from ...real_run import SCENARIO, SEED
+from incident_commander.demo.replay.recording import (
+    MAX_RECORDING_BYTES,
+    Recording,
+    UnreadableRecording,
+    write_recording,
+)
+from incident_commander.web.views.recording.folder import RecordingsFolder
+from tests.real_run import SCENARIO, SEED
 
 
 @pytest.fixture

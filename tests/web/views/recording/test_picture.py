@@ -2,17 +2,17 @@
 
 import pytest
 
-from incident_commander.domain.plan import CheckOutcome
-from incident_commander.domain.reasoning import AiAnswers
-from incident_commander.views.recording.confidence import confidence_view
-from incident_commander.views.recording.contributions import contributions_view
-from incident_commander.views.recording.folder import RecordingsFolder
-from incident_commander.views.recording.picture.view import picture_view
-from incident_commander.views.recording.reasoning import reasoning_view
-from tests.ui import story
-from tests.ui.recorded import FILES, kept, recording
-from tests.views.recording import recorded
-from tests.views.recording.test_stand_ins import answered, investigated, with_events
+from incident_commander.core.fixes.plan import CheckOutcome
+from incident_commander.core.llm.requests import AiAnswers
+from incident_commander.web.views.recording.confidence import confidence_view
+from incident_commander.web.views.recording.contributions import contributions_view
+from incident_commander.web.views.recording.folder import RecordingsFolder
+from incident_commander.web.views.recording.picture.view import picture_view
+from incident_commander.web.views.recording.reasoning import reasoning_view
+from tests.web.ui import story
+from tests.web.ui.recorded import FILES, kept, recording
+from tests.web.views.recording import recorded
+from tests.web.views.recording.test_stand_ins import answered, investigated, with_events
 
 LEAKING_DEPLOYMENT = "database_cascade-3"
 

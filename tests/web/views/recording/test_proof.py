@@ -2,13 +2,13 @@
 
 import pytest
 
-from incident_commander.domain.base import Digest
-from incident_commander.replay.recording import Recording
-from incident_commander.views.recording.proof import ProofView, prove
-from incident_commander.views.recording.tampering import TAMPERINGS, NothingToTamper, Tampering
-from tests.consensus.ballot_box import keyring
-from tests.ui.recorded import recording as quiet_recording
-from tests.views.recording import recorded
+from incident_commander.core.base import Digest
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.web.views.recording.proof import ProofView, prove
+from incident_commander.web.views.recording.tampering import TAMPERINGS, NothingToTamper, Tampering
+from tests.fixes.consensus.ballot_box import keyring
+from tests.web.ui.recorded import recording as quiet_recording
+from tests.web.views.recording import recorded
 
 RECORDING = recorded.recording()
 NO_QUORUM = recorded.recording(for_it=3)

@@ -5,25 +5,25 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.analysis.learning.calibration import wilson_interval
-from incident_commander.domain.ballot import VOTERS
-from incident_commander.domain.base import JsonObject
-from incident_commander.domain.incident import STAGES
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.reasoning import AiAnswers
-from incident_commander.domain.usage import FREE, Cost
-from incident_commander.replay.recording import Recording
-from incident_commander.views.recording.analytics import analytics_view
-from incident_commander.views.recording.communication import communication_view
-from incident_commander.views.recording.confidence import confidence_view
-from incident_commander.views.recording.decisions import decisions_view
-from incident_commander.views.recording.reasoning import reasoning_view
-from incident_commander.views.recording.services import services_view
-from incident_commander.views.recording.summary import head_view
-from tests.analysis import advice
-from tests.ui import recorded as quiet
-from tests.ui import story
-from tests.views.recording import recorded
+from incident_commander.core.base import JsonObject
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.core.incident import STAGES
+from incident_commander.core.llm.requests import AiAnswers
+from incident_commander.core.llm.usage import FREE, Cost
+from incident_commander.core.provenance import Provenance
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.diagnosis.learning.calibration import wilson_interval
+from incident_commander.web.views.recording.analytics import analytics_view
+from incident_commander.web.views.recording.communication import communication_view
+from incident_commander.web.views.recording.confidence import confidence_view
+from incident_commander.web.views.recording.decisions import decisions_view
+from incident_commander.web.views.recording.reasoning import reasoning_view
+from incident_commander.web.views.recording.services import services_view
+from incident_commander.web.views.recording.summary import head_view
+from tests.diagnosis import advice
+from tests.web.ui import recorded as quiet
+from tests.web.ui import story
+from tests.web.views.recording import recorded
 
 RECORDING = recorded.recording()
 NO_QUORUM = recorded.recording(for_it=3)

@@ -2,24 +2,24 @@
 
 import pytest
 
-from incident_commander.domain.model_investigation import Conclusion, ModelFix, ModelInvestigation, Step
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.reasoning import AiAnswers, Draft
-from incident_commander.replay.stand_ins import without_stand_ins
-from incident_commander.views.insights import insights_view
-from incident_commander.views.pages.incident_data import IncidentData
-from incident_commander.views.recording.analytics import analytics_view
-from incident_commander.views.recording.communication import communication_view
-from incident_commander.views.recording.confidence import confidence_view
-from incident_commander.views.recording.decisions import decisions_view
-from incident_commander.views.recording.picture.view import picture_view
-from incident_commander.views.recording.reasoning import reasoning_view
-from incident_commander.views.recording.services import services_view
-from incident_commander.views.recording.summary import head_view
-from incident_commander.views.timeline import timeline_rows
-from tests.api.used import called
-from tests.ui import story
-from tests.ui.recorded import FILES, kept, recording
+from incident_commander.core.llm.investigation import Conclusion, ModelFix, ModelInvestigation, Step
+from incident_commander.core.llm.requests import AiAnswers, Draft
+from incident_commander.core.provenance import Provenance
+from incident_commander.demo.replay.stand_ins import without_stand_ins
+from incident_commander.web.views.incident.insights import insights_view
+from incident_commander.web.views.incident.timeline import timeline_rows
+from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.recording.analytics import analytics_view
+from incident_commander.web.views.recording.communication import communication_view
+from incident_commander.web.views.recording.confidence import confidence_view
+from incident_commander.web.views.recording.decisions import decisions_view
+from incident_commander.web.views.recording.picture.view import picture_view
+from incident_commander.web.views.recording.reasoning import reasoning_view
+from incident_commander.web.views.recording.services import services_view
+from incident_commander.web.views.recording.summary import head_view
+from tests.web.api.used import called
+from tests.web.ui import story
+from tests.web.ui.recorded import FILES, kept, recording
 
 SAID = "The pool is too small."
 

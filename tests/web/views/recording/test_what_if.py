@@ -2,10 +2,10 @@
 
 import pytest
 
-from incident_commander.consensus.rule import rule
-from incident_commander.replay.counterfactuals import Question, answer, subject_of
-from incident_commander.replay.what_if import WhatIf
-from incident_commander.views.recording.what_if import (
+from incident_commander.demo.replay.counterfactuals import Question, answer, subject_of
+from incident_commander.demo.replay.what_if import WhatIf
+from incident_commander.fixes.consensus.rule import rule
+from incident_commander.web.views.recording.what_if import (
     WhatIfView,
     as_recorded,
     supposed_rule,
@@ -13,8 +13,8 @@ from incident_commander.views.recording.what_if import (
     tried_row,
     what_if_view,
 )
-from tests.ui import recorded
-from tests.ui.recorded import kept
+from tests.web.ui import recorded
+from tests.web.ui.recorded import kept
 
 RECORDING = kept("memory_leak-3.json")
 

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.views.reports.pdf import TooLong, markdown_as_pdf
+from incident_commander.web.views.reports.pdf import TooLong, markdown_as_pdf
 
 pytestmark = pytest.mark.usefixtures("processes")
 

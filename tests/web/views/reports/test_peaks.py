@@ -4,13 +4,13 @@ import re
 
 import pytest
 
-from incident_commander.replay.recording import Recording
-from incident_commander.views.charts import ChartView
-from incident_commander.views.pages.incident_data import IncidentData
-from incident_commander.views.reports.figure import Figure, figure_of
-from incident_commander.views.reports.peaks import with_plotted_peak
-from incident_commander.views.reports.postmortems import postmortem_of
-from tests.ui.recorded import FILES
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.web.views.charts import ChartView
+from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.reports.figure import Figure, figure_of
+from incident_commander.web.views.reports.peaks import with_plotted_peak
+from incident_commander.web.views.reports.postmortems import postmortem_of
+from tests.web.ui.recorded import FILES
 
 FIGURE = Figure(title="A plot", metric="Error ratio of shop", chart=ChartView(lowest="0.1%", highest="33.3%"))
 ROSE = "began to rise at 09:31:20 UTC, from 1% to"

@@ -5,25 +5,25 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.agents.event_text import event_text
-from incident_commander.agents.postmortem import postmortem
-from incident_commander.domain.base import JsonObject
-from incident_commander.domain.findings import Diagnosis
-from incident_commander.domain.impact import Assessment, Price, Range, ServiceImpact
-from incident_commander.domain.provenance import Provenance
-from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import Gap, Snapshot, Window
-from incident_commander.replay.recording import Recording
-from incident_commander.views.pages.incident_data import IncidentData
-from incident_commander.views.reports.figure import MOST_LANES, figure_of
-from incident_commander.views.reports.pdf import markdown_as_pdf
-from incident_commander.views.timeline import timeline_rows
+from incident_commander.core.base import JsonObject
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.impact import Assessment, Price, Range, ServiceImpact
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Gap, Snapshot, Window
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.incidents.event_text import event_text
+from incident_commander.incidents.postmortem import postmortem
+from incident_commander.web.views.incident.timeline import timeline_rows
+from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.reports.figure import MOST_LANES, figure_of
+from incident_commander.web.views.reports.pdf import markdown_as_pdf
+from tests.fixes.agents.shop import NOW, SEARCH, causes, incident
+from tests.fixes.agents.test_reports import Ledger
 
-from ...agents.shop import NOW, SEARCH, causes, incident
-from ...agents.test_reports import Ledger
 from .test_pdf import text_of
 
-BREACH = Path(__file__).parents[3] / "assets" / "scenarios" / "security_breach-1.json"
+BREACH = Path(__file__).parents[4] / "assets" / "scenarios" / "security_breach-1.json"
 FIX = "Purged the dead-letter queue"
 LONG = "The consumers of the payments queue stopped again after the restart. " * 58
 UNKNOWN = causes((SEARCH, "unknown", 0.06)).updated(

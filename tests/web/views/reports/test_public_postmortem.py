@@ -2,9 +2,9 @@
 
 import pytest
 
-from incident_commander.domain.settings import RECORDINGS
-from incident_commander.replay.recording import load_recording
-from incident_commander.views.reports.public_postmortem import public_postmortem
+from incident_commander.core.settings import RECORDINGS
+from incident_commander.demo.replay.recording import load_recording
+from incident_commander.web.views.reports.public_postmortem import public_postmortem
 
 
 @pytest.mark.parametrize("file", sorted(RECORDINGS.glob("*.json")), ids=lambda file: file.stem)

@@ -10,19 +10,19 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from typer.testing import CliRunner
 
-from incident_commander.api.reports import status_page
-from incident_commander.cli import command_line
-from incident_commander.domain.settings import BadSettings
-from incident_commander.operating import retention
-from incident_commander.store.manual_changes import append
-from incident_commander.views.pages.address import Address
-from incident_commander.views.pages.reading import Pages
-from incident_commander.views.reports import public_incident
-from incident_commander.views.reports.status.file import load_status_file
-from incident_commander.views.reports.status.history import read_status
-from tests.access.team import team_in
-from tests.agents.shop import causes
-from tests.api.served import webhook
+from incident_commander.core.settings import BadSettings
+from incident_commander.core.store.manual_changes import append
+from incident_commander.server.cli import command_line
+from incident_commander.server.operating import retention
+from incident_commander.web.api.reports import status_page
+from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.loading import Pages
+from incident_commander.web.views.reports import public_incident
+from incident_commander.web.views.reports.status.file import load_status_file
+from incident_commander.web.views.reports.status.history import read_status
+from tests.core.access.team import team_in
+from tests.fixes.agents.shop import causes
+from tests.web.api.served import webhook
 
 FILE = """title = "Acme <Status> é"
 environments = "Production"

@@ -3,7 +3,7 @@
 import sqlalchemy as sa
 
 from alembic import op
-from incident_commander.store.dialect import allow_changes, forbid_changes
+from incident_commander.core.store.dialect import allow_changes, forbid_changes
 
 revision = "0001"
 down_revision = None

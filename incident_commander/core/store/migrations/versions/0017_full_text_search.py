@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator
 import sqlalchemy as sa
 
 from alembic import op
-from incident_commander.store.search.index import create_index, drop_index
-from incident_commander.store.search.words import alert_texts, folded, indexed
+from incident_commander.core.store.search.index import create_index, drop_index
+from incident_commander.core.store.search.words import alert_texts, folded, indexed
 
 revision = "0017"
 down_revision = "0016"

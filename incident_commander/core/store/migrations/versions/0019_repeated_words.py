@@ -4,9 +4,9 @@ import sqlalchemy as sa
 from pydantic_core import from_json
 
 from alembic import op
-from incident_commander.store.search.index import create_index, drop_index
-from incident_commander.store.search.indexed_words import IndexedWords
-from incident_commander.store.search.words import label_words
+from incident_commander.core.store.search.index import create_index, drop_index
+from incident_commander.core.store.search.indexed_words import IndexedWords
+from incident_commander.core.store.search.words import label_words
 
 revision = "0019"
 down_revision = "0018"

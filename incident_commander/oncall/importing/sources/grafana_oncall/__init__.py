@@ -1,7 +1,7 @@
 """Imports an organisation from Grafana OnCall's HTTP API."""
 
 from ..source import Source
-from .reading import TITLE, read
+from .fetching import TITLE, read
 
 SOURCE = Source(
     name="grafana-oncall",

@@ -4,7 +4,8 @@ import ast
 import re
 from itertools import product
 
-from ...model import Condition
+from incident_commander.oncall.importing.model import Condition
+
 from ..conditions import Alternative, escaped, matching, one_of
 
 MAX_ALTERNATIVES = 20

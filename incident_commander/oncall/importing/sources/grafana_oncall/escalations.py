@@ -3,7 +3,8 @@
 from collections.abc import Sequence
 from datetime import timedelta
 
-from ... import model
+from incident_commander.oncall.importing import model
+
 from . import shapes
 
 _DEFAULT_WAIT = timedelta(minutes=5)

@@ -8,10 +8,11 @@ from http import HTTPStatus
 
 from pydantic import JsonValue, RootModel
 
-from ... import model
-from ...client import Client, ImportFailed, Parameters, Refused
+from incident_commander.oncall.importing import model
+from incident_commander.oncall.importing.client import Client, ImportFailed, Parameters, Refused
+
+from ..pagination import MAX_PAGES, endless, segment
 from ..parsing import ShapeT, all_parsed, id_of
-from ..reading import MAX_PAGES, endless, segment
 from ..source import COMPARED_PERIOD, Progress, ReportProgress
 from . import shapes
 from .escalations import escalations_of, prefers_important_rules

@@ -3,7 +3,8 @@
 from calendar import monthrange
 from datetime import date, datetime, timedelta
 
-from ... import model
+from incident_commander.oncall.importing import model
+
 from ..times import WEEKDAYS
 from .rotations import DAY, Recurrence
 

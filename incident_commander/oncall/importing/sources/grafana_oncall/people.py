@@ -4,7 +4,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import timedelta
 
-from ... import model
+from incident_commander.oncall.importing import model
+
 from . import shapes
 from .escalations import wait_of
 

@@ -9,7 +9,8 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 
-from ... import model
+from incident_commander.oncall.importing import model
+
 from ..times import WEEKDAYS
 from . import shapes
 

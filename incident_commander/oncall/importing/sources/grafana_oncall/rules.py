@@ -3,7 +3,8 @@
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
 
-from ... import model
+from incident_commander.oncall.importing import model
+
 from ..conditions import UNKNOWN_ESCALATION, UNREADABLE, Alternative
 from . import shapes
 from .conditions import of_regex, of_template

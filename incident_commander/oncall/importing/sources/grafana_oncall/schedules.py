@@ -4,8 +4,9 @@ from collections.abc import Collection, Iterator, Sequence
 from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
-from .....paging.schedules.turns import Cover, segments
-from ... import model
+from incident_commander.oncall.importing import model
+from incident_commander.oncall.schedules.turns import Cover, segments
+
 from . import shapes
 from .irregular import single_shifts
 from .rotations import Recurrence, rotations_of

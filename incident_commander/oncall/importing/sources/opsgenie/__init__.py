@@ -2,8 +2,9 @@
 
 from datetime import datetime
 
-from ...client import Client
-from ...model import Finding, Organisation, Team
+from incident_commander.oncall.importing.client import Client
+from incident_commander.oncall.importing.model import Finding, Organisation, Team
+
 from ..source import COMPARED_PERIOD, Progress, ReportProgress, Source
 from .escalations import escalations_of
 from .fetching import fetch_account

@@ -4,7 +4,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import timedelta
 
-from ...model import Escalation, Finding, Step, Target
+from incident_commander.oncall.importing.model import Escalation, Finding, Step, Target
+
 from . import shapes
 from .fetching import Account
 

@@ -2,7 +2,8 @@
 
 from datetime import timedelta
 
-from ...model import Finding, Heartbeat
+from incident_commander.oncall.importing.model import Finding, Heartbeat
+
 from .fetching import Account
 from .rules import SEVERITIES
 

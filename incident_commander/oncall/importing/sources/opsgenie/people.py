@@ -3,7 +3,8 @@
 from collections.abc import Iterator
 from datetime import timedelta
 
-from ...model import Contact, Finding, Person
+from incident_commander.oncall.importing.model import Contact, Finding, Person
+
 from ..contacts import in_order, phone_number, unusable, without_rules
 from . import shapes
 from .fetching import Account

@@ -2,7 +2,8 @@
 
 from typing import get_args
 
-from ...model import Window
+from incident_commander.oncall.importing.model import Window
+
 from ..times import DAY_MINUTES, EVERY_DAY, WEEK_MINUTES, minutes_between, windows_on
 from .shapes import Day, Restriction, TimeRestriction
 

@@ -1,10 +1,11 @@
-"""Converts the routing rules of Opsgenie's teams. The labels are those of `paging/sent_fields.py`."""
+"""Converts the routing rules of Opsgenie's teams. The labels are those of `oncall/sent_fields.py`."""
 
 import re
 from collections.abc import Sequence
 
-from .....domain.alert import Severity
-from ...model import Condition, Finding, Rule
+from incident_commander.core.alert import Severity
+from incident_commander.oncall.importing.model import Condition, Finding, Rule
+
 from ..conditions import UNREADABLE, escaped, matching, one_of
 from . import shapes
 from .fetching import Account

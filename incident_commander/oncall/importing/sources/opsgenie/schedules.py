@@ -4,7 +4,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ...model import Finding, Override, Rotation, Schedule, Shift
+from incident_commander.oncall.importing.model import Finding, Override, Rotation, Schedule, Shift
+
 from ..source import COMPARED_PERIOD
 from ..times import within
 from . import shapes

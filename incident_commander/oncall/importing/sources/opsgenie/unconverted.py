@@ -2,7 +2,8 @@
 
 from collections.abc import Iterator
 
-from ...model import Finding
+from incident_commander.oncall.importing.model import Finding
+
 from . import shapes
 from .fetching import Account
 

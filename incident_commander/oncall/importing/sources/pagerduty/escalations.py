@@ -4,7 +4,8 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import Literal
 
-from ...model import Escalation, Finding, Rule, Step, Target
+from incident_commander.oncall.importing.model import Escalation, Finding, Rule, Step, Target
+
 from . import shapes
 from .fetching import Account
 

@@ -1,9 +1,10 @@
-"""Reads the conditions of orchestrations and rulesets. The labels are those of `paging/sent_fields.py`."""
+"""Reads the conditions of orchestrations and rulesets. The labels are those of `oncall/sent_fields.py`."""
 
 import re
 from collections.abc import Iterable, Iterator
 
-from ...model import Condition
+from incident_commander.oncall.importing.model import Condition
+
 from ..conditions import Alternative, escaped, matching, one_of
 from . import shapes
 

@@ -5,10 +5,11 @@ from datetime import UTC, datetime, timedelta
 
 from pydantic import JsonValue
 
-from ...client import Client, Parameters
-from ...model import Finding
+from incident_commander.oncall.importing.client import Client, Parameters
+from incident_commander.oncall.importing.model import Finding
+
+from ..pagination import MAX_PAGES, Stage, endless, if_available, optional, segment, unavailable
 from ..parsing import ShapeT, all_parsed, id_of, parsed
-from ..reading import MAX_PAGES, Stage, endless, if_available, optional, segment, unavailable
 from ..source import COMPARED_PERIOD, ReportProgress
 from . import shapes
 from .shapes import Answer, Page, Reference

@@ -2,7 +2,8 @@
 
 from datetime import timedelta
 
-from ...model import Contact, Finding, Person, Team
+from incident_commander.oncall.importing.model import Contact, Finding, Person, Team
+
 from ..contacts import in_order, phone_number, unusable, without_rules
 from . import shapes
 from .fetching import Account

@@ -2,7 +2,8 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from ...model import Condition, Finding, Rule, Window
+from incident_commander.oncall.importing.model import Condition, Finding, Rule, Window
+
 from ..conditions import UNKNOWN_ESCALATION, UNREADABLE, Alternative, one_of
 from ..times import DAY_MINUTES, minutes_between, windows_on
 from . import shapes

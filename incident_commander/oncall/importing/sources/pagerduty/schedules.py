@@ -2,7 +2,8 @@
 
 from datetime import datetime, timedelta
 
-from ...model import Finding, Override, Rotation, Schedule, Shift, Window
+from incident_commander.oncall.importing.model import Finding, Override, Rotation, Schedule, Shift, Window
+
 from ..source import COMPARED_PERIOD
 from ..times import EVERY_DAY, windows_on, within
 from . import shapes

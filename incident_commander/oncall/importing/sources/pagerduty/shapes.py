@@ -5,8 +5,9 @@ from typing import Annotated, Literal
 
 from pydantic import AfterValidator, AliasChoices, AliasPath, AwareDatetime, Field, JsonValue
 
-from .....ingest.sources.pagerduty import integration
-from .....paging.sent_fields import KEY_DIGITS
+from incident_commander.alerts.sources.pagerduty import integration
+from incident_commander.oncall.sent_fields import KEY_DIGITS
+
 from ..parsing import Shape, ZoneName
 
 _MAX_SECONDS = 10**9

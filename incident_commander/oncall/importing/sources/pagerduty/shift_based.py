@@ -5,7 +5,8 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
-from ...model import Finding, Override, Rotation, Schedule, Shift
+from incident_commander.oncall.importing.model import Finding, Override, Rotation, Schedule, Shift
+
 from ..source import COMPARED_PERIOD
 from ..times import EVERY_DAY, WEEKDAYS, windows_on, within
 from . import shapes

@@ -5,10 +5,11 @@ from typing import Generic, Literal, TypeVar
 
 from pydantic import Field
 
-from ....aws import Pascal
-from ....domain.base import Value
-from ....domain.plan import Action
-from ...journal import Impossible, Progress
+from incident_commander.core.aws.sdk import Pascal
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.plan import Action
+from incident_commander.fixes.journal import Impossible, Progress
+
 from ..operation import Call, Operation, Operations, WholeService, multiplied, unknown, within
 
 _SERVING = ("available", "storage-optimization")

@@ -2,9 +2,10 @@
 
 from typing import Literal
 
-from ....aws import Camel
-from ....domain.base import Value
-from ....domain.plan import Action
+from incident_commander.core.aws.sdk import Camel
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.plan import Action
+
 from ..operation import Call, Impossible, Name, Operation, Operations, Progress, Resource, refuse_forward
 
 _UNDER_WAY = ("Created", "Queued", "InProgress", "Baking", "Ready")

@@ -6,9 +6,10 @@ from typing import Generic, Literal, TypeVar
 
 from pydantic import Field
 
-from ....aws import Camel
-from ....domain.base import Value
-from ....domain.plan import Action
+from incident_commander.core.aws.sdk import Camel
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.plan import Action
+
 from ..operation import (
     Call,
     Impossible,

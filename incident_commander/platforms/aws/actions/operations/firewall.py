@@ -5,9 +5,10 @@ from typing import Generic, Literal, TypeVar
 
 from pydantic import BaseModel, ConfigDict, Field, TypeAdapter
 
-from ....aws import Pascal, Rejected
-from ....domain.base import JsonObject, Value
-from ....domain.plan import Action
+from incident_commander.core.aws.sdk import Pascal, Rejected
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.fixes.plan import Action
+
 from ..operation import Call, Impossible, Name, Operation, Operations, Progress, Resource, from_mode, number, within
 
 KEPT = (

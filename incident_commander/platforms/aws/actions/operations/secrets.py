@@ -4,9 +4,10 @@ from typing import Literal
 
 from pydantic import Field
 
-from ....aws import Pascal
-from ....domain.base import Value
-from ....domain.plan import Action
+from incident_commander.core.aws.sdk import Pascal
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.plan import Action
+
 from ..operation import Call, Impossible, Name, Operation, Operations, Progress, Resource
 
 

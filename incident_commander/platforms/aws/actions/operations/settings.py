@@ -7,11 +7,12 @@ from typing import Literal
 import jmespath
 from pydantic import Field, JsonValue, RootModel
 
-from ....aws import Aws
-from ....domain.base import Value
-from ....domain.plan import Action
-from ....domain.texts.wording import setting_value
-from ...settings import setting_named
+from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.base import Value
+from incident_commander.core.fixes.plan import Action
+from incident_commander.core.texts.wording import setting_value
+from incident_commander.fixes.settings import setting_named
+
 from ..operation import Call, Impossible, Operation, Progress, Resource, WholeService, from_mode, unknown
 
 

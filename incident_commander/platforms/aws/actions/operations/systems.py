@@ -4,9 +4,10 @@ from typing import Literal, Self
 
 from pydantic import Field, model_validator
 
-from ....aws import Pascal
-from ....domain.base import JsonObject, Value
-from ....domain.plan import Action, ActionName
+from incident_commander.core.aws.sdk import Pascal
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.fixes.plan import Action, ActionName
+
 from ..operation import (
     Call,
     Impossible,

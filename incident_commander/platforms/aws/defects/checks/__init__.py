@@ -5,7 +5,8 @@ Each check is also an evidence rule with the same name.
 
 from collections.abc import Callable, Iterable
 
-from ...defects.detected import DetectedDefect
+from incident_commander.diagnosis.defects.detected import DetectedDefect
+
 from ..view import Account
 from .changes import changed_setting
 from .network import blocked_path

@@ -7,18 +7,19 @@ Without that it is a lead, unless errors name the setting, or the changed resour
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from ....domain.account import Edit, Resource
-from ....domain.api_calls import edits_text, object_of
-from ....domain.base import ServiceName
-from ....domain.telemetry import Change
-from ...defects.detected import CERTAIN, POSSIBLE, PROBABLE, DetectedDefect
-from ...meaning.observation_kinds import (
+from incident_commander.core.aws.account import Edit, Resource
+from incident_commander.core.aws.api_calls import edits_text, object_of
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change
+from incident_commander.diagnosis.defects.detected import CERTAIN, POSSIBLE, PROBABLE, DetectedDefect
+from incident_commander.diagnosis.meaning.observation_kinds import (
     ACCESS_DENIED,
     NO_ANSWER,
     UNRELATED_TO_SETTINGS,
     WITHOUT_REASON,
     observation_kinds,
 )
+
 from ..blame import Blamed, first_similar_edit, release_of
 from ..change_content import CODE, ChangeContent, edits_of, growth_of, risky_content
 from ..change_mentions import Mention, mention_of_resource, mention_of_settings

@@ -4,10 +4,11 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 
-from ....domain.account import ApiCall, Resource
-from ....domain.base import ServiceName
-from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROVEN, DetectedDefect
-from ...meaning.observation_kinds import CONNECTING, NO_ANSWER
+from incident_commander.core.aws.account import ApiCall, Resource
+from incident_commander.core.base import ServiceName
+from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, PROVEN, DetectedDefect
+from incident_commander.diagnosis.meaning.observation_kinds import CONNECTING, NO_ANSWER
+
 from ..blame import Blamed, blamed_for
 from ..explaining import defect_of
 from ..logged_errors import LoggedError

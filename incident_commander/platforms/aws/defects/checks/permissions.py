@@ -6,12 +6,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 
-from ....domain.account import ApiCall, Grant, Resource
-from ....domain.account_fields import canonical
-from ....domain.base import ServiceName
-from ...clues import Clue
-from ...defects.detected import CERTAIN, PROVEN, DetectedDefect
-from ...meaning.observation_kinds import ACCESS_DENIED
+from incident_commander.core.aws.account import ApiCall, Grant, Resource
+from incident_commander.core.aws.account_fields import canonical
+from incident_commander.core.base import ServiceName
+from incident_commander.diagnosis.clues import Clue
+from incident_commander.diagnosis.defects.detected import CERTAIN, PROVEN, DetectedDefect
+from incident_commander.diagnosis.meaning.observation_kinds import ACCESS_DENIED
+
 from ..blame import Blamed, blamed_for
 from ..explaining import defect_of
 from ..logged_errors import DETAIL

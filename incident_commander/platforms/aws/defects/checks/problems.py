@@ -4,9 +4,10 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
-from ....domain.account import Problem, Resource
-from ....domain.texts.title_limit import first_that_fits
-from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
+from incident_commander.core.aws.account import Problem, Resource
+from incident_commander.core.texts.title_limit import first_that_fits
+from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
+
 from ..blame import Blamed
 from ..change_content import risky_content
 from ..explaining import as_response, defect_of

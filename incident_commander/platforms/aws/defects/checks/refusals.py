@@ -4,11 +4,12 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
-from ....domain.account import Resource
-from ....domain.base import ServiceName
-from ....domain.identifiers import names_in
-from ...defects.detected import POSSIBLE, PROBABLE, DetectedDefect
-from ...meaning.errors import fault_in
+from incident_commander.core.aws.account import Resource
+from incident_commander.core.aws.identifiers import names_in
+from incident_commander.core.base import ServiceName
+from incident_commander.diagnosis.defects.detected import POSSIBLE, PROBABLE, DetectedDefect
+from incident_commander.diagnosis.meaning.errors import fault_in
+
 from ..blame import release_of
 from ..explaining import defect_of
 from ..logged_errors import ANY_TEXT, LoggedError

@@ -5,15 +5,16 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from ....domain.account import ApiCall, Resource
-from ....domain.api_calls import HEALTH
-from ....domain.base import ServiceName
-from ....domain.telemetry import Change
-from ...clues import Clue
-from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
-from ...meaning.errors import parse_error
-from ...meaning.observation_kinds import ACCESS_DENIED, observation_kind
-from ...words import quoted
+from incident_commander.core.aws.account import ApiCall, Resource
+from incident_commander.core.aws.api_calls import HEALTH
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Change
+from incident_commander.diagnosis.clues import Clue
+from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
+from incident_commander.diagnosis.meaning.errors import parse_error
+from incident_commander.diagnosis.meaning.observation_kinds import ACCESS_DENIED, observation_kind
+from incident_commander.diagnosis.words import quoted
+
 from ..blame import Blamed, blamed_for
 from ..explaining import defect_of
 from ..logged_errors import ANY_ERROR, DETAIL, LoggedError

@@ -1,8 +1,9 @@
 """Describes the certificates of AWS Certificate Manager."""
 
-from ....domain.base import utc_now
-from .document import Document, Json
-from .resource_type import Read, ResourceType, arn_pattern, last_part
+from incident_commander.core.base import utc_now
+
+from ..document import Document, Json
+from ..resource_type import Read, ResourceType, arn_pattern, last_part
 
 
 class Certificate(ResourceType):

@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator, Mapping
 
-from .document import Document, Json
-from .metric_sets import Set, latencies, rate
-from .resource_type import Measures, Read, Relation, ResourceType
+from ..document import Document, Json
+from ..metric_sets import Set, latencies, rate
+from ..resource_type import Measures, Read, Relation, ResourceType
 
 MAX_MEASURED_STAGES = 3
 """The number of an API's stages whose metrics are read. CloudWatch charges for each metric."""

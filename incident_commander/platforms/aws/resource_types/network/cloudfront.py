@@ -4,11 +4,12 @@ from collections.abc import Iterator
 from datetime import datetime
 from fnmatch import fnmatchcase
 
-from ....domain.account import Grant, Problem, Resource
-from .document import Document, Json
-from .metric_sets import Set, gauge, latencies, rate
-from .resource_type import Measures, Read, Relation, Request, ResourceType, digest, last_part
-from .s3 import bucket_at
+from incident_commander.core.aws.account import Grant, Problem, Resource
+
+from ..document import Document, Json
+from ..metric_sets import Set, gauge, latencies, rate
+from ..resource_type import Measures, Read, Relation, Request, ResourceType, digest, last_part
+from ..storage.s3 import bucket_at
 
 _BEHAVIOR_POLICIES = ("CachePolicyId", "OriginRequestPolicyId", "ResponseHeadersPolicyId")
 

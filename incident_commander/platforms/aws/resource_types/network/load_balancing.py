@@ -3,10 +3,11 @@
 import re
 from collections.abc import Iterator
 
-from ....domain.account import Report
-from .document import Document, Json
-from .metric_sets import Set, gauge, latencies, rate
-from .resource_type import Measures, Read, Relation, Request, ResourceType, joined
+from incident_commander.core.aws.account import Report
+
+from ..document import Document, Json
+from ..metric_sets import Set, gauge, latencies, rate
+from ..resource_type import Measures, Read, Relation, Request, ResourceType, joined
 
 _MS_PER_SECOND = 1000
 _TRAFFIC_ATTRIBUTES = re.compile("timeout|routing|cross_zone")

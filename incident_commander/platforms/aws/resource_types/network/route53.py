@@ -5,9 +5,10 @@ from collections import defaultdict
 from collections.abc import Iterator
 from math import ceil
 
-from ....domain.account import Problem, Report
-from .document import Document, Json
-from .resource_type import Measures, Read, Relation, Request, ResourceType, digest, joined, last_part
+from incident_commander.core.aws.account import Problem, Report
+
+from ..document import Document, Json
+from ..resource_type import Measures, Read, Relation, Request, ResourceType, digest, joined, last_part
 
 RECORDS_PER_PAGE = 300
 """The number of record sets that one call returns at most."""

@@ -4,9 +4,10 @@ import re
 from collections.abc import Iterator
 from typing import Literal
 
-from ....domain.account import Rule
-from .document import Document, Json
-from .resource_type import Measures, Read, Relation, ResourceType
+from incident_commander.core.aws.account import Rule
+
+from ..document import Document, Json
+from ..resource_type import Measures, Read, Relation, ResourceType
 
 _ANY_PROTOCOL = "-1"
 _TCP = (_ANY_PROTOCOL, "6", "tcp")

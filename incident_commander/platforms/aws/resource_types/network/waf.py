@@ -4,8 +4,8 @@ import json
 import re
 from collections.abc import Iterator
 
-from .document import Document, Json
-from .resource_type import Measures, Read, Relation, Request, ResourceType, arn_pattern
+from ..document import Document, Json
+from ..resource_type import Measures, Read, Relation, Request, ResourceType, arn_pattern
 
 _RULE_SET = r"(?:regional|global)/(?:ipset|rulegroup|regexpatternset)/(?P<Name>[\w-]+)/(?P<Id>[\w-]+)"
 _RULE_SET_ARN = re.compile(rf"arn:[\w-]+:wafv2:[\w-]+:\d+:{_RULE_SET}")

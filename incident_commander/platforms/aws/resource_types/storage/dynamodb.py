@@ -3,10 +3,11 @@
 import re
 from collections.abc import Iterator
 
-from ....domain.permission import Where
-from .document import Document, Json, arn_in
-from .metric_sets import Set, gauge, rate
-from .resource_type import Measures, Read, Relation, ResourceType, arn_pattern
+from incident_commander.core.aws.permission import Where
+
+from ..document import Document, Json, arn_in
+from ..metric_sets import Set, gauge, rate
+from ..resource_type import Measures, Read, Relation, ResourceType, arn_pattern
 
 MAX_MEASURED_INDEXES = 6
 """The number of a table's indexes whose metrics are read. CloudWatch charges for each metric."""

@@ -3,9 +3,10 @@
 import re
 from collections.abc import Iterator
 
-from ....domain.account import Problem, Report
-from .document import Document, Json
-from .resource_type import Measures, Read, Relation, Request, ResourceType, Revision, joined
+from incident_commander.core.aws.account import Problem, Report
+
+from ..document import Document, Json
+from ..resource_type import Measures, Read, Relation, Request, ResourceType, Revision, joined
 
 EMPTY_BALANCE_PERCENT = 1.0
 """The burst balance at which the credits count as used up. A few are earned in every period."""

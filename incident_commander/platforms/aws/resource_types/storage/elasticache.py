@@ -3,11 +3,12 @@
 import re
 from collections.abc import Iterator
 
-from ....domain.account import Report
-from .document import Document, Json
-from .metric_sets import Set, gauge, rate
+from incident_commander.core.aws.account import Report
+
+from ..document import Document, Json
+from ..metric_sets import Set, gauge, rate
+from ..resource_type import Limit, Measures, Read, Relation, Request, ResourceType
 from .rds import event_reports, events_request
-from .resource_type import Limit, Measures, Read, Relation, Request, ResourceType
 
 _NODE = re.compile(r"^(.+?)(?:-\d{4})?-\d{3}$")
 _ENDPOINT = re.compile(r"(?:master\.|replica\.|clustercfg\.)?([a-z0-9-]+?)(?:-ro)?\..*\.cache\.amazonaws\.com")

@@ -3,12 +3,13 @@
 import re
 from collections.abc import Iterator
 
-from ....domain.account import Problem, Report
-from .document import Document, Json
+from incident_commander.core.aws.account import Problem, Report
+
+from ..document import Document, Json
+from ..kms import customer_key
+from ..metric_sets import Set, gauge, rate
+from ..resource_type import Measures, Read, Relation, Request, ResourceType, digest, joined
 from .ebs import EMPTY_BALANCE_PERCENT, needs_credits
-from .kms import customer_key
-from .metric_sets import Set, gauge, rate
-from .resource_type import Measures, Read, Relation, Request, ResourceType, digest, joined
 
 MAX_DOMAINS_PER_CALL = 5
 """The number of names that DescribeDomains accepts."""

@@ -5,10 +5,11 @@ import re
 from collections.abc import Iterator
 from functools import partial
 
-from ....domain.account import Report
-from .document import Document, Json
-from .metric_sets import MetricDefinition, Set, gauge
-from .resource_type import Limit, Measures, Read, Relation, Request, ResourceType, arn_pattern, joined
+from incident_commander.core.aws.account import Report
+
+from ..document import Document, Json
+from ..metric_sets import MetricDefinition, Set, gauge
+from ..resource_type import Limit, Measures, Read, Relation, Request, ResourceType, arn_pattern, joined
 
 EVENT_MINUTES = 180
 """How far back events are read. This covers an incident's window."""

@@ -4,12 +4,13 @@ import json
 import re
 from collections.abc import Iterator
 
-from ....domain.account import Problem
-from ....domain.permission import Where
-from .document import Document, Json
-from .kms import customer_key
-from .metric_sets import Set, latencies, rate
-from .resource_type import Read, Relation, Request, ResourceType, digest
+from incident_commander.core.aws.account import Problem
+from incident_commander.core.aws.permission import Where
+
+from ..document import Document, Json
+from ..kms import customer_key
+from ..metric_sets import Set, latencies, rate
+from ..resource_type import Read, Relation, Request, ResourceType, digest
 
 MAX_NAMESAKES = 100
 """The number of buckets that are listed to find one by its name. AWS can only search for a prefix."""

@@ -7,10 +7,11 @@ from typing import Literal
 
 from pydantic import Field
 
-from ...aws import Pascal
-from ...domain.alarm_rule import alarms_in
-from ...domain.base import JsonObject
-from .metric_identity import Dimension, Metric, WatchedStatistic
+from incident_commander.core.aws.alarm_rule import alarms_in
+from incident_commander.core.aws.sdk import Pascal
+from incident_commander.core.base import JsonObject
+
+from ..metrics.metric_identity import Dimension, Metric, WatchedStatistic
 
 _SELECT = re.compile(
     r'SELECT +(\w+)\( *"?([^")]{1,255})"? *\) +FROM +(?:SCHEMA *\( *)?"?([^",) ]{1,255})', re.IGNORECASE

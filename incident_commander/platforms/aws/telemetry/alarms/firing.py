@@ -5,13 +5,14 @@ from datetime import datetime, timedelta
 
 from pydantic import Field
 
-from ...aws import AwsError, Pascal, Rejected
-from ...domain.base import JsonObject
-from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Gap, Incomplete, gaps_of
-from .metric_identity import Dimension, Metric
-from .place import Place
-from .resource_types import global_types
+from incident_commander.core.aws.sdk import AwsError, Pascal, Rejected
+from incident_commander.core.base import JsonObject
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, gaps_of
+from incident_commander.platforms.aws.resource_types import global_types
+
+from ..metrics.metric_identity import Dimension, Metric
+from ..place import Place
 
 MAX_FIRING_ALARMS = 2000
 """The maximum number of firing alarms that are read, which takes 20 calls."""

@@ -5,19 +5,20 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import timedelta
 
-from ...aws import AwsError
-from ...domain.alert import Alert
-from ...domain.base import ServiceName
-from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import AlertSignal, Gap, Incomplete, MetricSeries, Window
-from .alarm_definitions import Alarm
-from .cloudwatch import CloudWatchMetrics
-from .dimensions import service_of_alarm
-from .inventory import InventoryCache
-from .listing import Lister, WantedStatistic, as_alarm_reads
-from .names import Names
-from .place import Place
-from .readings import Readings
+from incident_commander.core.alert import Alert
+from incident_commander.core.aws.sdk import AwsError
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import AlertSignal, Gap, Incomplete, MetricSeries, Window
+
+from ..inventory import InventoryCache
+from ..metrics.cloudwatch import CloudWatchMetrics
+from ..metrics.dimensions import service_of_alarm
+from ..metrics.listing import Lister, WantedStatistic, as_alarm_reads
+from ..metrics.readings import Readings
+from ..names import Names
+from ..place import Place
+from .definitions import Alarm
 
 MAX_SINGLE_READS = 3
 """The number of alarms whose series get a request of their own, which metric math and daily metrics need."""

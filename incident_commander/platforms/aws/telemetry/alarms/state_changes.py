@@ -5,16 +5,17 @@ import time
 from collections.abc import Callable
 from datetime import UTC, datetime
 
-from ...aws import AwsError, Pascal
-from ...domain.base import JsonObject, ServiceName
-from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Gap, Incomplete, LogRecord, Window
-from .alarm_definitions import Alarm
-from .firing_alarms import trigger_of
-from .inventory import InventoryCache
-from .listing import Lister
-from .minutes import WindowReader
-from .place import Place
+from incident_commander.core.aws.sdk import AwsError, Pascal
+from incident_commander.core.base import JsonObject, ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, Window
+
+from ..inventory import InventoryCache
+from ..metrics.listing import Lister
+from ..minutes import WindowReader
+from ..place import Place
+from .definitions import Alarm
+from .firing import trigger_of
 
 WRITER = ServiceName("cloudwatch")
 """The service name under which alarm changes are logged. It is not one of the monitored services."""

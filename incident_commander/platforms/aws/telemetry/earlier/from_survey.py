@@ -3,8 +3,9 @@
 from collections.abc import Iterable
 from dataclasses import replace
 
-from ....domain.account import AccountState, Resource
-from ....domain.release import RELEASE
+from incident_commander.core.aws.account import AccountState, Resource
+from incident_commander.core.release import RELEASE
+
 from ..state.documents import Entry, differences
 from ..state.survey import Survey
 from .history import Reading

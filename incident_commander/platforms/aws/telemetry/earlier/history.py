@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ....domain.account import Edit, Resource
-from ....domain.base import ServiceName, UtcDatetime, Value
+from incident_commander.core.aws.account import Edit, Resource
+from incident_commander.core.base import ServiceName, UtcDatetime, Value
 
 MAX_EDIT_AGE = timedelta(hours=24)
 """How long the earlier value of a setting is kept after the new one was first seen."""

@@ -2,8 +2,9 @@
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from ....domain.account import Link, Resource
-from ....domain.account_fields import canonical
+from incident_commander.core.aws.account import Link, Resource
+from incident_commander.core.aws.account_fields import canonical
+
 from .history import ResourceHistory
 
 

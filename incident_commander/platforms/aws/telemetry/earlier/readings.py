@@ -6,8 +6,9 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import partial
 
-from ....domain.account import Resource
-from ....store import Database
+from incident_commander.core.aws.account import Resource
+from incident_commander.core.store import Database
+
 from .history import Reading, after_reading, is_between_readings
 from .missing import with_missing
 from .storage import SHARDS, Histories, StoredHistories, shard_of, within_limits

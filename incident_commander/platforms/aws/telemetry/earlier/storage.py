@@ -7,8 +7,9 @@ from datetime import datetime, timedelta
 
 from pydantic import ValidationError
 
-from ....domain.base import UtcDatetime, Value
-from ....store import Database, Unit
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.store import Database, Unit
+
 from .history import ResourceHistory
 
 Histories = dict[str, ResourceHistory]

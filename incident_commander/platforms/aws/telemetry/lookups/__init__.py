@@ -1,1 +1,1 @@
-"""Makes the calls that a language model asks for, and returns only what `domain/aws_lookups/calls.toml` allows."""
+"""Makes the calls that a language model asks for, and returns only what `core/aws/lookups/calls.toml` allows."""

@@ -6,12 +6,13 @@ from contextlib import contextmanager
 
 from pydantic import RootModel
 
-from ....aws import AwsError, Denied, NotFound
-from ....domain.aws_lookups.calls import ListedCall, listed_calls, service_of
-from ....domain.aws_lookups.ports import CallBudget, LookupFailed, MetricQuery, MetricsFound
-from ....domain.aws_lookups.requests import check_scope
-from ....domain.aws_lookups.results import Findings
-from ....domain.base import JsonObject
+from incident_commander.core.aws.lookups.calls import ListedCall, listed_calls, service_of
+from incident_commander.core.aws.lookups.ports import CallBudget, LookupFailed, MetricQuery, MetricsFound
+from incident_commander.core.aws.lookups.requests import check_scope
+from incident_commander.core.aws.lookups.results import Findings
+from incident_commander.core.aws.sdk import AwsError, Denied, NotFound
+from incident_commander.core.base import JsonObject
+
 from ..place import Place
 from .documents import Record
 from .metrics import ACTIONS, metrics_matching

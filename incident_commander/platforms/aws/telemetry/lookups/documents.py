@@ -7,8 +7,9 @@ import re
 from collections.abc import Callable, Mapping
 from functools import cache
 
-from ....domain.aws_lookups.calls import Reader, listed_calls
-from ....domain.texts.secret_patterns import HIDDEN
+from incident_commander.core.aws.lookups.calls import Reader, listed_calls
+from incident_commander.core.privacy.secret_patterns import HIDDEN
+
 from .redaction import safe_text
 from .selection import Shown, allowed_fields, parsed, plain_value, selected
 

@@ -4,10 +4,11 @@ import math
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 
-from ....aws import Pascal
-from ....domain.aws_lookups.ports import CallBudget, MetricQuery, MetricsFound
-from ....domain.aws_lookups.results import CloudWatchMetric
-from ....domain.base import JsonObject
+from incident_commander.core.aws.lookups.ports import CallBudget, MetricQuery, MetricsFound
+from incident_commander.core.aws.lookups.results import CloudWatchMetric
+from incident_commander.core.aws.sdk import Pascal
+from incident_commander.core.base import JsonObject
+
 from ..place import Place
 from .redaction import safe_text
 

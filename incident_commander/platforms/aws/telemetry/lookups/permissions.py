@@ -2,8 +2,8 @@
 
 from collections.abc import Collection
 
-from ....domain.aws_lookups.calls import listed_calls
-from ....domain.permission import Statement
+from incident_commander.core.aws.lookups.calls import listed_calls
+from incident_commander.core.aws.permission import Statement
 
 OPTION = "--model-lookups"
 """The option of `doctor --iam` that prints these permissions."""

@@ -2,9 +2,10 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from ....domain.aws_lookups.calls import ListedCall
-from ....domain.aws_lookups.results import Findings
-from ....domain.base import JsonObject
+from incident_commander.core.aws.lookups.calls import ListedCall
+from incident_commander.core.aws.lookups.results import Findings
+from incident_commander.core.base import JsonObject
+
 from .documents import READERS, Record
 from .redaction import safe_text
 from .selection import Read, allowed_fields, as_text, plain_value, selected

@@ -2,8 +2,8 @@
 
 import re
 
-from ....domain.texts.redaction import redact
-from ....domain.texts.secret_patterns import HIDDEN
+from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.privacy.secret_patterns import HIDDEN
 
 MAX_TEXT_CHARACTERS = 1_500
 """The length of one value. Only the description of an AWS Health event is usually longer."""

@@ -9,20 +9,21 @@ from datetime import UTC, datetime
 import numpy as np
 from pydantic import Field
 
-from ...aws import AwsError, Pascal, Rejected
-from ...domain.base import ServiceName
-from ...domain.metric_periods import period_of
-from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Gap, Incomplete, MetricSeries, Window
-from ...domain.texts.messages import some_of
-from ..ttl_cache import TtlCache
-from .alarm_definitions import Alarm
+from incident_commander.core.aws.metric_periods import period_of
+from incident_commander.core.aws.sdk import AwsError, Pascal, Rejected
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Window
+from incident_commander.core.texts.messages import some_of
+from incident_commander.telemetry.ttl_cache import TtlCache
+
+from ..alarms.definitions import Alarm
+from ..console import statistics_link
+from ..estate import Inventory
+from ..inventory import InventoryCache
+from ..place import Place
 from .columns import Column, Grid, combined, ratio_of
-from .console import statistics_link
-from .estate import Inventory
-from .inventory import InventoryCache
 from .listing import Lister, Listing, WantedStatistic
-from .place import Place
 from .readings import Readings
 
 A_REQUEST = 500

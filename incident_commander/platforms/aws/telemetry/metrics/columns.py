@@ -12,10 +12,11 @@ from itertools import pairwise
 import numpy as np
 import numpy.typing as npt
 
-from ...domain.base import ServiceName
-from ...domain.metric_periods import MAX_DELAY_SECONDS
-from ...domain.source_links import CloudWatchLink
-from ...domain.telemetry import FloatArray, MetricSeries, Window
+from incident_commander.core.aws.metric_periods import MAX_DELAY_SECONDS
+from incident_commander.core.base import ServiceName
+from incident_commander.core.source_links import CloudWatchLink
+from incident_commander.core.telemetry import FloatArray, MetricSeries, Window
+
 from .readings import Combine, Ratio
 
 MAX_POINTS = 240

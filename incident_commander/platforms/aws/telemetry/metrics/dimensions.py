@@ -4,11 +4,12 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
-from ...analysis.meaning.lexicon import words_in
-from ...domain.base import ServiceName
-from .estate import Inventory
+from incident_commander.core.base import ServiceName
+from incident_commander.diagnosis.meaning.lexicon import words_in
+
+from ..estate import Inventory
+from ..names import own_name
 from .metric_identity import Dimension, Metric, WatchedStatistic
-from .names import own_name
 
 _ENVIRONMENT_WORDS = words_in("environment env stage")
 _ATTRIBUTE_WORDS = _ENVIRONMENT_WORDS + words_in(

@@ -14,18 +14,19 @@ from itertools import chain, islice, zip_longest
 
 import numpy as np
 
-from ...analysis.meaning.conditions import condition_of, measure_of_bare_name
-from ...aws import AwsError
-from ...domain.base import ServiceName
-from ...domain.telemetry import Details, Gap, MetricSeries, Suspect, Window
-from ..ttl_cache import TtlCache
+from incident_commander.core.aws.sdk import AwsError
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Details, Gap, MetricSeries, Suspect, Window
+from incident_commander.diagnosis.meaning.conditions import condition_of, measure_of_bare_name
+from incident_commander.telemetry.ttl_cache import TtlCache
+
+from ..inventory import InventoryCache
+from ..names import Names, own_name
+from ..place import Place
 from .cloudwatch import KEPT_SECONDS, CloudWatchMetrics
 from .dimensions import MetricIndex, Scope
-from .inventory import InventoryCache
 from .listing import Lister, Listing, WantedStatistic
 from .metric_identity import Metric, WatchedStatistic
-from .names import Names, own_name
-from .place import Place
 from .readings import as_words
 from .scopes import scopes_of
 from .statistics import definition_for, help_for

@@ -5,13 +5,14 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain
 
-from ...aws import AwsError, Pascal
-from ...domain.telemetry import Gap
-from ..ttl_cache import TtlCache
-from .alarm_definitions import MAX_NESTING, Alarm, DescribedAlarms, metric_alarms_of
+from incident_commander.core.aws.sdk import AwsError, Pascal
+from incident_commander.core.telemetry import Gap
+from incident_commander.telemetry.ttl_cache import TtlCache
+
+from ..alarms.definitions import MAX_NESTING, Alarm, DescribedAlarms, metric_alarms_of
+from ..names import own_name
+from ..place import Place
 from .metric_identity import Dimension, Metric, WatchedStatistic
-from .names import own_name
-from .place import Place
 from .readings import MetricDefinition, Readings, Set, as_words
 
 KNOWN_SECONDS = 600.0

@@ -2,9 +2,10 @@
 
 from dataclasses import dataclass
 
-from ...aws import Pascal
-from .names import own_name
-from .resource_types import naming_dimensions
+from incident_commander.core.aws.sdk import Pascal
+from incident_commander.platforms.aws.resource_types import naming_dimensions
+
+from ..names import own_name
 
 _APPLICATION_DIMENSIONS = ("service", "servicename", "service_name", "app", "application")
 """The lowercase dimensions that name a service. They take precedence over those that name a type of resource."""

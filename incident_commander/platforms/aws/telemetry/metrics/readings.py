@@ -4,12 +4,12 @@ import re
 from collections.abc import Collection
 from pathlib import Path
 
-from ...domain.base import Value
-from ...domain.files.toml import TomlFile
-from ..source import SourceMisconfigured
-from .resource_types import types_by_metrics_rank
-from .resource_types.account import APPLICATION_METRIC_SETS, RATIOS
-from .resource_types.metric_sets import Combine, MetricDefinition, Ratio, Set, Unit
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import TomlFile
+from incident_commander.platforms.aws.resource_types import types_by_metrics_rank
+from incident_commander.platforms.aws.resource_types.account import APPLICATION_METRIC_SETS, RATIOS
+from incident_commander.platforms.aws.resource_types.metric_sets import Combine, MetricDefinition, Ratio, Set, Unit
+from incident_commander.telemetry.source import SourceMisconfigured
 
 __all__ = [
     "Combine",

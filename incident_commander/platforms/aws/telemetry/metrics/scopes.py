@@ -3,12 +3,13 @@
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from ...domain.base import ServiceName
+from incident_commander.core.base import ServiceName
+
+from ..estate import Inventory
+from ..names import own_name
 from .dimensions import MetricIndex, Scope, service_of
-from .estate import Inventory
 from .listing import WantedStatistic
 from .metric_identity import Dimension, Metric
-from .names import own_name
 
 _SERVICE_DIMENSIONS = ("Service", "service")
 """The dimensions that hold the service name in application metrics, as in Application Signals and Powertools."""

@@ -1,8 +1,9 @@
 """Chooses how to read a CloudWatch metric that no file defines. ListMetrics gives only its name."""
 
-from ...analysis.meaning import Measure
-from ...analysis.meaning.conditions import measure_of_bare_name, statistic_of
-from ...domain.cloudwatch_names import help_text
+from incident_commander.core.aws.cloudwatch_names import help_text
+from incident_commander.diagnosis.meaning import Measure
+from incident_commander.diagnosis.meaning.conditions import measure_of_bare_name, statistic_of
+
 from .listing import WantedStatistic
 from .readings import MetricDefinition, Unit
 

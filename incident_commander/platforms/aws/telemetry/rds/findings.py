@@ -5,8 +5,9 @@ from collections.abc import Awaitable, Callable
 from datetime import datetime
 from functools import partial
 
-from ....aws import AwsError, Pascal
-from ....domain.telemetry import DATABASE_FINDING, Gap, Incomplete, LogRecord, Window, from_epoch
+from incident_commander.core.aws.sdk import AwsError, Pascal
+from incident_commander.core.telemetry import DATABASE_FINDING, Gap, Incomplete, LogRecord, Window, from_epoch
+
 from ..minutes import WindowReader
 from ..names import Names
 from ..place import Place

@@ -11,9 +11,10 @@ from datetime import datetime, timedelta
 from itertools import takewhile
 from statistics import fmean, median
 
-from ....aws import AwsError, Pascal
-from ....domain.base import ServiceName
-from ....domain.telemetry import DATABASE_FINDING, Incomplete, LogRecord, Window
+from incident_commander.core.aws.sdk import AwsError, Pascal
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import DATABASE_FINDING, Incomplete, LogRecord, Window
+
 from ..estate import DbInstance
 from ..place import Place
 

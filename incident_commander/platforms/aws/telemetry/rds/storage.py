@@ -7,10 +7,11 @@ from datetime import datetime, timedelta
 
 import numpy as np
 
-from ....analysis.forecast.trend_line import line_to_limit
-from ....aws import Pascal
-from ....domain.telemetry import DATABASE_FINDING, Gap, Incomplete, LogRecord
-from ....domain.texts import wording as text
+from incident_commander.core.aws.sdk import Pascal
+from incident_commander.core.telemetry import DATABASE_FINDING, Gap, Incomplete, LogRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.diagnosis.forecast.trend_line import line_to_limit
+
 from ..estate import DbInstance
 from ..names import Names
 from ..place import Place

@@ -4,13 +4,14 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from ....domain.account import AccountState, Resource
-from ....domain.base import JsonObject, ServiceName
-from ....domain.findings import Cure
-from ....domain.risk import Capacity
-from ....domain.telemetry import MetricSeries
-from ..resource_types.account import QUOTAS
-from ..resource_types.resource_type import Limit
+from incident_commander.core.aws.account import AccountState, Resource
+from incident_commander.core.base import JsonObject, ServiceName
+from incident_commander.core.diagnosis.findings import Cure
+from incident_commander.core.diagnosis.risk import Capacity
+from incident_commander.core.telemetry import MetricSeries
+from incident_commander.platforms.aws.resource_types.account import QUOTAS
+from incident_commander.platforms.aws.resource_types.resource_type import Limit
+
 from ..state.survey import Survey
 
 Limited = tuple[Capacity, JsonObject]

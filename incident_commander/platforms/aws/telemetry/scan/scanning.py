@@ -10,21 +10,22 @@ from typing import TypeVar
 
 import numpy as np
 
-from ....analysis.account.defects import causes_in
-from ....analysis.account.view import Account
-from ....analysis.defects.lasting import lasting
-from ....aws import AwsError, BadAnswer, Pascal, Rejected
-from ....domain.base import JsonObject, ServiceName
-from ....domain.findings import Defect
-from ....domain.ports import SourceUnavailable
-from ....domain.risk import Capacities, Capacity
-from ....domain.telemetry import Window, from_epoch
-from ..columns import SETTLED_SECONDS
+from incident_commander.core.aws.sdk import AwsError, BadAnswer, Pascal, Rejected
+from incident_commander.core.base import JsonObject, ServiceName
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.diagnosis.risk import Capacities, Capacity
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Window, from_epoch
+from incident_commander.diagnosis.defects.lasting import lasting
+from incident_commander.platforms.aws.defects.defects import causes_in
+from incident_commander.platforms.aws.defects.view import Account
+
 from ..inventory import InventoryCache
+from ..metrics.columns import SETTLED_SECONDS
 from ..place import Place
 from ..rds.storage import MetricResults
 from ..state.measures import count_measures
-from ..state.reading import AwsState
+from ..state.reader import AwsState
 from ..state.survey import Survey
 from .limits import Limited, limited_in
 

@@ -8,13 +8,14 @@ from datetime import UTC, datetime, timedelta
 
 from pydantic import JsonValue, RootModel
 
-from ....aws import AwsError, Denied, NotFound
-from ....domain.base import JsonObject, utc_now
-from ....domain.permission import Where
-from ....domain.telemetry import Gap, Signal
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.aws.sdk import AwsError, Denied, NotFound
+from incident_commander.core.base import JsonObject, utc_now
+from incident_commander.core.telemetry import Gap, Signal
+from incident_commander.platforms.aws.resource_types.document import Document, UnexpectedAnswer
+from incident_commander.platforms.aws.resource_types.resource_type import Read
+
 from ..place import PAGES_SECONDS, Place
-from ..resource_types.document import Document, UnexpectedAnswer
-from ..resource_types.resource_type import Read
 from .documents import Entry, Part, as_json, evaluated, with_edits
 
 MAX_LISTED = 3000

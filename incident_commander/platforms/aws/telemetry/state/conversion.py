@@ -4,15 +4,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 
-from ....domain.account import Edit, Grant, Link, Problem, Report, Resource
-from ....domain.account_fields import settings_in
-from ....domain.base import ServiceName
-from ....domain.texts.redaction import redact_secrets
-from ....domain.texts.wording import one_line
+from incident_commander.core.aws.account import Edit, Grant, Link, Problem, Report, Resource
+from incident_commander.core.aws.account_fields import settings_in
+from incident_commander.core.base import ServiceName
+from incident_commander.core.privacy.redaction import redact_secrets
+from incident_commander.core.texts.wording import one_line
+from incident_commander.platforms.aws.resource_types import RESOURCE_TYPES
+from incident_commander.platforms.aws.resource_types.document import Document
+from incident_commander.platforms.aws.resource_types.recent_metrics import RecentMetrics
+
 from ..names import Names, own_name
-from ..resource_types import RESOURCE_TYPES
-from ..resource_types.document import Document
-from ..resource_types.recent_metrics import RecentMetrics
 from .documents import Entry, as_json, differences
 from .references import references_of
 from .survey import Survey, aliases_of

@@ -9,12 +9,12 @@ from typing import TypeVar
 from pydantic import JsonValue
 from pydantic_core import to_jsonable_python
 
-from ....domain.account import Edit
-from ....domain.account_fields import settings_in
-from ....domain.base import JsonObject
-from ....domain.permission import Where
-from ..resource_types.document import Document, Json, UnexpectedAnswer
-from ..resource_types.resource_type import Read, ResourceType
+from incident_commander.core.aws.account import Edit
+from incident_commander.core.aws.account_fields import settings_in
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.base import JsonObject
+from incident_commander.platforms.aws.resource_types.document import Document, Json, UnexpectedAnswer
+from incident_commander.platforms.aws.resource_types.resource_type import Read, ResourceType
 
 _REMEMBERED = timedelta(hours=24)
 """How long the earlier value of a setting is kept."""

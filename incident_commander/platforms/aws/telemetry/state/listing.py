@@ -5,11 +5,12 @@ from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import replace
 
-from ....aws import AwsError
-from ....domain.base import utc_now
-from ..resource_types import RESOURCE_TYPES
-from ..resource_types.document import Document, Json
-from ..resource_types.resource_type import Read, ResourceType
+from incident_commander.core.aws.sdk import AwsError
+from incident_commander.core.base import utc_now
+from incident_commander.platforms.aws.resource_types import RESOURCE_TYPES
+from incident_commander.platforms.aws.resource_types.document import Document, Json
+from incident_commander.platforms.aws.resource_types.resource_type import Read, ResourceType
+
 from .calls import Calls
 from .documents import Entry, with_edits
 from .survey import Survey

@@ -6,13 +6,14 @@ from dataclasses import dataclass
 from datetime import datetime
 from itertools import pairwise
 
-from ....domain.account import Edit, Measure, Resource
-from ....domain.base import JsonObject
-from ....domain.metric_periods import MINUTE_SECONDS, period_of
-from ....domain.telemetry import from_epoch
+from incident_commander.core.aws.account import Edit, Measure, Resource
+from incident_commander.core.aws.metric_periods import MINUTE_SECONDS, period_of
+from incident_commander.core.base import JsonObject
+from incident_commander.core.telemetry import from_epoch
+from incident_commander.platforms.aws.resource_types.resource_type import Measures
+
 from ..place import Place
 from ..rds.storage import MetricResults
-from ..resource_types.resource_type import Measures
 from .survey import Survey
 
 _A_REQUEST = 500

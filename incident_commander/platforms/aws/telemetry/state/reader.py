@@ -4,13 +4,14 @@ import asyncio
 from collections.abc import Container, Iterable, Sequence
 from datetime import timedelta
 
-from ....aws import AwsError
-from ....domain.account import AccountState, Link, LinkKind, Resource
-from ....domain.base import ServiceName, utc_now
-from ....domain.ports import SourceUnavailable
-from ....domain.telemetry import Gap, Incomplete, Window
-from ....domain.texts.wording import counted
-from ...ttl_cache import TtlCache
+from incident_commander.core.aws.account import AccountState, Link, LinkKind, Resource
+from incident_commander.core.aws.sdk import AwsError
+from incident_commander.core.base import ServiceName, utc_now
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap, Incomplete, Window
+from incident_commander.core.texts.wording import counted
+from incident_commander.telemetry.ttl_cache import TtlCache
+
 from ..changes import AwsChanges
 from ..earlier.from_survey import diagnosis_readings, listed_identifiers
 from ..inventory import InventoryCache

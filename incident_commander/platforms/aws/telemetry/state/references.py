@@ -6,10 +6,11 @@ from itertools import chain
 
 from pydantic import JsonValue
 
-from ....domain.account import Link
-from ....domain.account_fields import canonical, variables_in
-from ....domain.texts.redaction import redact_secrets
-from ....domain.texts.variables import SECRET_NAME, public_part
+from incident_commander.core.aws.account import Link
+from incident_commander.core.aws.account_fields import canonical, variables_in
+from incident_commander.core.privacy.redaction import redact_secrets
+from incident_commander.core.privacy.variables import SECRET_NAME, public_part
+
 from .documents import Entry
 
 MAX_REFERENCES = 100

@@ -3,11 +3,12 @@
 import asyncio
 from collections.abc import Callable
 
+from incident_commander.platforms.aws.resource_types import RESOURCE_TYPES
+from incident_commander.platforms.aws.resource_types.document import UnexpectedAnswer
+from incident_commander.platforms.aws.resource_types.resource_type import ResourceType
+
 from ..estate import Inventory
 from ..place import Place
-from ..resource_types import RESOURCE_TYPES
-from ..resource_types.document import UnexpectedAnswer
-from ..resource_types.resource_type import ResourceType
 from .calls import Calls
 from .conversion import resources_in
 from .survey import Survey

@@ -4,8 +4,9 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from math import ceil
 
-from ....aws import AwsError
-from ..resource_types import RESOURCE_TYPES
+from incident_commander.core.aws.sdk import AwsError
+from incident_commander.platforms.aws.resource_types import RESOURCE_TYPES
+
 from .calls import Calls
 from .survey import Survey
 

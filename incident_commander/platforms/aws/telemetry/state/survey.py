@@ -4,14 +4,15 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
-from ....domain.account import Link
-from ....domain.account_fields import canonical, variables_in
-from ....domain.base import JsonObject, utc_now
-from ....domain.permission import Where
-from ....domain.texts.secret_patterns import HIDDEN
-from ....domain.texts.variables import public_part
-from ..resource_types import RESOURCE_TYPES
-from ..resource_types.resource_type import Relation, ResourceType
+from incident_commander.core.aws.account import Link
+from incident_commander.core.aws.account_fields import canonical, variables_in
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.base import JsonObject, utc_now
+from incident_commander.core.privacy.secret_patterns import HIDDEN
+from incident_commander.core.privacy.variables import public_part
+from incident_commander.platforms.aws.resource_types import RESOURCE_TYPES
+from incident_commander.platforms.aws.resource_types.resource_type import Relation, ResourceType
+
 from .documents import Entry
 
 _REFERENCE = re.compile(r"arn:aws[a-z-]*:[\w-]+:[\w-]*:\d*:[\w./:+=@!-]+|https?://[\w.:-]+/\d{12}/[\w.-]+")

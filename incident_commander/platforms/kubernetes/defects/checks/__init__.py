@@ -5,7 +5,8 @@ Each check is also an evidence rule with the same name.
 
 from collections.abc import Callable, Iterable
 
-from ...defects.detected import DetectedDefect
+from incident_commander.diagnosis.defects.detected import DetectedDefect
+
 from ..view import Cluster
 from .admission import refused_pods
 from .autoscalers import limited_autoscaler

@@ -5,7 +5,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from ....domain.cluster import (
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.kubernetes import (
     Container,
     Job,
     LimitRange,
@@ -21,8 +22,8 @@ from ....domain.cluster import (
     quantity,
     quantity_text,
 )
-from ....domain.findings import FaultKind
-from ...defects.detected import CERTAIN, POSSIBLE, PROVEN, Aspect, DetectedDefect, anything
+from incident_commander.diagnosis.defects.detected import CERTAIN, POSSIBLE, PROVEN, Aspect, DetectedDefect, anything
+
 from ..apps import App
 from ..kubectl import change, kubectl, on, patch
 from ..output import quote, quote_line

@@ -2,9 +2,10 @@
 
 from collections.abc import Iterator
 
-from ....domain.cluster import Autoscaler, Condition
-from ....domain.texts.wording import counted
-from ...defects.detected import LATENT, POSSIBLE, DetectedDefect
+from incident_commander.core.kubernetes import Autoscaler, Condition
+from incident_commander.core.texts.wording import counted
+from incident_commander.diagnosis.defects.detected import LATENT, POSSIBLE, DetectedDefect
+
 from ..apps import App
 from ..kubectl import on, patch
 from ..output import quote

@@ -4,10 +4,11 @@ import re
 from collections.abc import Iterator
 from datetime import timedelta
 
-from ....domain.cluster import Claim, PersistentVolume, StorageClass, Template, quantity
-from ....domain.texts.wording import listed
-from ...defects.detected import DetectedDefect, of_pods
-from ...defects.explanation import Explanation
+from incident_commander.core.kubernetes import Claim, PersistentVolume, StorageClass, Template, quantity
+from incident_commander.core.texts.wording import listed
+from incident_commander.diagnosis.defects.detected import DetectedDefect, of_pods
+from incident_commander.diagnosis.defects.explanation import Explanation
+
 from ..failing_pods import FailingPods
 from ..kubectl import kubectl, on, patch
 from ..output import quote

@@ -6,9 +6,10 @@ Its components cannot be examined directly, because a managed cluster hides them
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
-from ....domain.cluster import Pod, Workload
-from ....domain.texts.wording import duration
-from ...defects.detected import CERTAIN, DetectedDefect, of_pods
+from incident_commander.core.kubernetes import Pod, Workload
+from incident_commander.core.texts.wording import duration
+from incident_commander.diagnosis.defects.detected import CERTAIN, DetectedDefect, of_pods
+
 from ..apps import App
 from ..failing_pods import FailingPods
 from ..kubectl import kubectl, patch_pods

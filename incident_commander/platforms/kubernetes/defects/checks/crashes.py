@@ -4,11 +4,20 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import timedelta
 
-from ....domain.base import ServiceName
-from ....domain.cluster import Condition, Container, ContainerStatus, Job, Pod
-from ....domain.findings import FaultKind
-from ....domain.texts.wording import counted, duration, listed
-from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, DetectedDefect, anything, of_pods
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.kubernetes import Condition, Container, ContainerStatus, Job, Pod
+from incident_commander.core.texts.wording import counted, duration, listed
+from incident_commander.diagnosis.defects.detected import (
+    CERTAIN,
+    LATENT,
+    POSSIBLE,
+    PROBABLE,
+    DetectedDefect,
+    anything,
+    of_pods,
+)
+
 from ..apps import App
 from ..errors import fault_of, title_with_error, with_cause
 from ..failing_pods import FailingPods, keeps_ending

@@ -4,9 +4,10 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
 
-from ....domain.cluster import Service, Template, Workload
-from ....domain.texts.wording import listed
-from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
+from incident_commander.core.kubernetes import Service, Template, Workload
+from incident_commander.core.texts.wording import listed
+from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
+
 from ..apps import App
 from ..failing_pods import SETTLED
 from ..kubectl import change, kubectl, on, patch, patch_pods

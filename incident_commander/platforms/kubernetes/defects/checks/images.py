@@ -6,9 +6,10 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
-from ....domain.cluster import Container, Template
-from ...defects.detected import DetectedDefect, of_pods
-from ...defects.explanation import Explanation
+from incident_commander.core.kubernetes import Container, Template
+from incident_commander.diagnosis.defects.detected import DetectedDefect, of_pods
+from incident_commander.diagnosis.defects.explanation import Explanation
+
 from ..apps import App
 from ..failing_pods import FailingPods
 from ..kubectl import change, kubectl, on, patch_container

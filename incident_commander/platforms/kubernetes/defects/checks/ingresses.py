@@ -4,11 +4,12 @@ from collections.abc import Iterator
 from datetime import timedelta
 from typing import NamedTuple
 
-from ....domain.cluster import Event, Ingress, Service
-from ....domain.cluster.network import BackendService
-from ....domain.texts.wording import listed
-from ...defects.detected import CERTAIN, PROBABLE, DetectedDefect
-from ...defects.explanation import Explanation
+from incident_commander.core.kubernetes import Event, Ingress, Service
+from incident_commander.core.kubernetes.network import BackendService
+from incident_commander.core.texts.wording import listed
+from incident_commander.diagnosis.defects.detected import CERTAIN, PROBABLE, DetectedDefect
+from incident_commander.diagnosis.defects.explanation import Explanation
+
 from ..kubectl import on, patch
 from ..operator_reports import is_routine
 from ..output import quote

@@ -3,10 +3,11 @@
 import re
 from collections.abc import Iterator
 
-from ....domain.cluster import Container, ContainerStatus, Template, quantity, quantity_text
-from ....domain.texts.wording import counted
-from ...defects.detected import PROBABLE, PROVEN, DetectedDefect, of_pods
-from ...defects.explanation import Explanation
+from incident_commander.core.kubernetes import Container, ContainerStatus, Template, quantity, quantity_text
+from incident_commander.core.texts.wording import counted
+from incident_commander.diagnosis.defects.detected import PROBABLE, PROVEN, DetectedDefect, of_pods
+from incident_commander.diagnosis.defects.explanation import Explanation
+
 from ..failing_pods import FailingPods, has_just_ended, keeps_ending
 from ..kubectl import change, on, patch_pods
 from ..output import quote

@@ -3,10 +3,11 @@
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
-from ....domain.base import ServiceName
-from ....domain.cluster import Namespace, NetworkPolicy
-from ....domain.cluster.network import Peer, PolicyRule
-from ...defects.detected import CERTAIN, POSSIBLE, DetectedDefect
+from incident_commander.core.base import ServiceName
+from incident_commander.core.kubernetes import Namespace, NetworkPolicy
+from incident_commander.core.kubernetes.network import Peer, PolicyRule
+from incident_commander.diagnosis.defects.detected import CERTAIN, POSSIBLE, DetectedDefect
+
 from ..apps import App
 from ..kubectl import on
 from ..ports import number_of, served_by

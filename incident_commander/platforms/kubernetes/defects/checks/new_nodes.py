@@ -4,9 +4,10 @@ import re
 from dataclasses import replace
 from datetime import timedelta
 
-from ....domain.cluster import Event, Node
-from ....domain.texts.wording import duration
-from ...defects.detected import LATENT, PROBABLE, DetectedDefect, of_pods
+from incident_commander.core.kubernetes import Event, Node
+from incident_commander.core.texts.wording import duration
+from incident_commander.diagnosis.defects.detected import LATENT, PROBABLE, DetectedDefect, of_pods
+
 from ..failing_pods import FailingPods
 from ..kubectl import kubectl, on
 from ..node_agents import reported_on

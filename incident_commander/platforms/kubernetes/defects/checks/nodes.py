@@ -6,10 +6,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import timedelta
 
-from ....domain.cluster import Condition, DaemonSet, Node
-from ....domain.findings import FaultKind
-from ....domain.texts.wording import listed
-from ...defects.detected import LATENT, POSSIBLE, PROVEN, DetectedDefect
+from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.kubernetes import Condition, DaemonSet, Node
+from incident_commander.core.texts.wording import listed
+from incident_commander.diagnosis.defects.detected import LATENT, POSSIBLE, PROVEN, DetectedDefect
+
 from ..apps import App
 from ..contrast import label_of
 from ..failing_pods import FailingPods

@@ -3,10 +3,11 @@
 from collections.abc import Iterator
 from dataclasses import replace
 
-from ....domain.base import ServiceName
-from ....domain.cluster import KINDS, Autoscaler, Custom, Namespace, Service
-from ....domain.cluster.workloads import Managed
-from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, DetectedDefect
+from incident_commander.core.base import ServiceName
+from incident_commander.core.kubernetes import KINDS, Autoscaler, Custom, Namespace, Service
+from incident_commander.core.kubernetes.workloads import Managed
+from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, DetectedDefect
+
 from ..apps import App
 from ..errors import fault_of
 from ..kubectl import on

@@ -6,9 +6,19 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import cache, partial
 
-from ....domain.cluster import Container, ContainerStatus, Event, Pod, Probe, Template
-from ....domain.texts.wording import listed
-from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect, anything, of_pods
+from incident_commander.core.kubernetes import Container, ContainerStatus, Event, Pod, Probe, Template
+from incident_commander.core.texts.wording import listed
+from incident_commander.diagnosis.defects.detected import (
+    CERTAIN,
+    LATENT,
+    POSSIBLE,
+    PROBABLE,
+    PROVEN,
+    DetectedDefect,
+    anything,
+    of_pods,
+)
+
 from ..apps import App
 from ..contrast import healthy_pods, twins_of, was_ready
 from ..errors import fault_of, title_with_error, with_cause

@@ -5,11 +5,12 @@ from collections.abc import Iterator
 from datetime import datetime
 from typing import NamedTuple
 
-from ....domain.base import ServiceName
-from ....domain.cluster import Claim, DaemonSet, DisruptionBudget, Event, Namespace, Node, Object, Pod
-from ....domain.telemetry import LogRecord
-from ....domain.texts.wording import counted, duration, listed
-from ...defects.detected import CERTAIN, LATENT, POSSIBLE, DetectedDefect
+from incident_commander.core.base import ServiceName
+from incident_commander.core.kubernetes import Claim, DaemonSet, DisruptionBudget, Event, Namespace, Node, Object, Pod
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.core.texts.wording import counted, duration, listed
+from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, DetectedDefect
+
 from ..apps import App
 from ..kubectl import on
 from ..output import is_error, quote_fully

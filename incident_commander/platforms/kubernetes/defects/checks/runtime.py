@@ -7,10 +7,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
 
-from ....domain.cluster import Container, ContainerStatus, Pod
-from ....domain.texts.wording import listed
-from ...defects.detected import CERTAIN, POSSIBLE, DetectedDefect, anything, of_pods
-from ...defects.explanation import Explanation
+from incident_commander.core.kubernetes import Container, ContainerStatus, Pod
+from incident_commander.core.texts.wording import listed
+from incident_commander.diagnosis.defects.detected import CERTAIN, POSSIBLE, DetectedDefect, anything, of_pods
+from incident_commander.diagnosis.defects.explanation import Explanation
+
 from ..contrast import healthy_pods, label_of
 from ..failing_pods import SETTLED, FailingPods, keeps_ending
 from ..kubectl import change, kubectl, on, patch_pods

@@ -6,9 +6,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from ....domain.cluster import DaemonSet, Node, Template, quantity, quantity_text
-from ....domain.texts.wording import counted, listed
-from ...defects.detected import LATENT, Aspect, DetectedDefect, PodValue, of_pods
+from incident_commander.core.kubernetes import DaemonSet, Node, Template, quantity, quantity_text
+from incident_commander.core.texts.wording import counted, listed
+from incident_commander.diagnosis.defects.detected import LATENT, Aspect, DetectedDefect, PodValue, of_pods
+
 from ..apps import App
 from ..failing_pods import FailingPods
 from ..kubectl import change, kubectl, on, patch_pods

@@ -2,8 +2,9 @@
 
 from dataclasses import dataclass
 
-from ....domain.cluster import Service, ServicePort
-from ....domain.texts.wording import listed
+from incident_commander.core.kubernetes import Service, ServicePort
+from incident_commander.core.texts.wording import listed
+
 from ..apps import App
 from ..kubectl import patch
 from ..ports import number_of, served_by

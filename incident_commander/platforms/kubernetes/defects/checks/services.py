@@ -7,8 +7,9 @@ from datetime import datetime
 from functools import cache
 from typing import NamedTuple
 
-from ....domain.cluster import Job, Pod, Service, Template, Workload
-from ...defects.detected import CERTAIN, LATENT, PROBABLE, DetectedDefect, anything
+from incident_commander.core.kubernetes import Job, Pod, Service, Template, Workload
+from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, PROBABLE, DetectedDefect, anything
+
 from ..apps import App
 from ..failing_pods import SETTLED
 from ..kubectl import change, kubectl, on, patch

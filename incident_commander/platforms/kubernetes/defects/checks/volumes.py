@@ -5,10 +5,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from ....domain.cluster import Container, PodSpec, Template
-from ...defects.detected import PROBABLE, DetectedDefect, of_pods
-from ...defects.explanation import Explanation
-from ...meaning.errors import parse_error
+from incident_commander.core.kubernetes import Container, PodSpec, Template
+from incident_commander.diagnosis.defects.detected import PROBABLE, DetectedDefect, of_pods
+from incident_commander.diagnosis.defects.explanation import Explanation
+from incident_commander.diagnosis.meaning.errors import parse_error
+
 from ..apps import App
 from ..failing_pods import FailingPods
 from ..kubectl import change, kubectl, on, patch_pods

@@ -3,8 +3,9 @@
 import re
 from collections.abc import Iterator
 
-from ....domain.cluster import Autoscaler, Custom, Ingress, Service, Workload
-from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, DetectedDefect
+from incident_commander.core.kubernetes import Autoscaler, Custom, Ingress, Service, Workload
+from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, DetectedDefect
+
 from ..apps import App
 from ..kubectl import on
 from ..quotas import full_quota, usage

@@ -8,19 +8,20 @@ from typing import NamedTuple
 
 from pydantic import TypeAdapter
 
-from ....access import Operator, reason_of
-from ....domain.base import IncidentId
-from ....domain.incident import Incident
-from ....domain.manual import Closure
-from ....domain.texts.wording import counted
-from ....paging.decisions.entitlement import Entitlement, OtherTeam
-from ....paging.decisions.teams import Responder
-from ....paging.silences import IncidentSilenceAsked, end_silence, silence_incident, silences
-from ....response import assignment
-from ....store import UnknownIncident
-from ....store.manual_changes import NotPossible
-from ....views.operations import Operations
-from ..commands import DURATIONS, Form
+from incident_commander.core.access import Operator, reason_of
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.manual import Closure
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import UnknownIncident
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.texts.wording import counted
+from incident_commander.incidents.people import assignment
+from incident_commander.oncall.decisions.entitlement import Entitlement, OtherTeam
+from incident_commander.oncall.decisions.teams import Responder
+from incident_commander.oncall.silences import IncidentSilenceAsked, end_silence, silence_incident, silences
+from incident_commander.web.views.operations import Operations
+
+from ..incident.commands import DURATIONS, Form
 
 MOST_INCIDENTS = 50
 """The maximum number of incidents in one command.

@@ -4,10 +4,10 @@ from typing import cast
 
 import reflex as rx
 
-from ....domain.base import Value
-from ...components.dialogs import dialog, opener
-from ...components.icons import icon
-from ...components.operator import (
+from incident_commander.core.base import Value
+from incident_commander.web.ui.components.dialogs import dialog, opener
+from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.ui.components.operator import (
     SIGNED_IN,
     choice,
     control_form,
@@ -18,8 +18,9 @@ from ...components.operator import (
     reason,
     submit,
 )
-from ...components.panels import event_button, muted
-from ..commands import DURATIONS
+from incident_commander.web.ui.components.panels import event_button, muted
+
+from ..incident.commands import DURATIONS
 from ..list_hooks import hook
 from .commands import MOST_INCIDENTS
 from .state import BULK, BulkState

@@ -3,9 +3,10 @@
 import reflex as rx
 from reflex.event import EventSpec
 
-from ....views.operations import Operations
-from ...operator import CALLER, TOAST, OperatorState, act
-from ..commands import Form
+from incident_commander.web.ui.operator import CALLER, TOAST, OperatorState, act
+from incident_commander.web.views.operations import Operations
+
+from ..incident.commands import Form
 from .commands import carry_out_all
 
 BULK = f"{TOAST}bulk-"

@@ -2,17 +2,28 @@
 
 import reflex as rx
 
-from ...views.operator import ApprovalRow, ArgumentRow
-from ..components.browser import WhenShown
-from ..components.dialogs import dialog, opener
-from ..components.icons import icon
-from ..components.operator import SIGNED_IN, checkbox, control_form, for_operators, hidden, may, problem, reason, submit
-from ..components.panels import expandable, fact, muted, rows
+from incident_commander.web.ui.components.browser import WhenShown
+from incident_commander.web.ui.components.dialogs import dialog, opener
+from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.ui.components.operator import (
+    SIGNED_IN,
+    checkbox,
+    control_form,
+    for_operators,
+    hidden,
+    may,
+    problem,
+    reason,
+    submit,
+)
+from incident_commander.web.ui.components.panels import expandable, fact, muted, rows
+from incident_commander.web.views.operator import ApprovalRow, ArgumentRow
+
+from ..controls_state import APPROVALS, ARGUMENT, ControlState
+from ..state import LiveState
 from .approvers_state import ApproversState
-from .controls_state import APPROVALS, ARGUMENT, ControlState
 from .file_diffs import DiffsState, undone_by
 from .people import IS_REAL
-from .state import LiveState
 
 
 def approvals() -> rx.Component:

@@ -2,12 +2,12 @@
 
 import reflex as rx
 
-from ...domain.base import IncidentId
-from ...response.approvers import approvers_for
-from ...views.card.approval import CANNOT_APPROVE
-from ...views.pages.address import Address
-from ..operator import CALLER
-from ..services import access
+from incident_commander.core.base import IncidentId
+from incident_commander.incidents.fixing.approvers import approvers_for
+from incident_commander.web.ui.operator import CALLER
+from incident_commander.web.ui.services import access
+from incident_commander.web.views.card.approval import CANNOT_APPROVE
+from incident_commander.web.views.pages.address import Address
 
 
 class ApproversState(rx.State):

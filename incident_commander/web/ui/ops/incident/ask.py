@@ -2,12 +2,13 @@
 
 import reflex as rx
 
-from ...domain.questions import LONGEST_QUESTION, Exchange, Fact, LocalAnswer, Statement
-from ..components.commands import command
-from ..components.operator import hidden
-from ..components.panels import expandable, panel, rows
+from incident_commander.core.llm.questions import LONGEST_QUESTION, Exchange, Fact, LocalAnswer, Statement
+from incident_commander.web.ui.components.commands import command
+from incident_commander.web.ui.components.operator import hidden
+from incident_commander.web.ui.components.panels import expandable, panel, rows
+
+from ..state import LiveState
 from .ask_state import AskState
-from .state import LiveState
 
 
 def ask() -> rx.Component:

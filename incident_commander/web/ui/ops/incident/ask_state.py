@@ -6,14 +6,15 @@ import logging
 import reflex as rx
 from sqlalchemy.exc import SQLAlchemyError
 
-from ...backtest.folder import UnknownBacktest
-from ...domain.questions import Exchange
-from ...replay.recording import UnreadableRecording
-from ...store import DatabaseClosed, UnknownIncident
-from ...views.conversations import MOST_REMEMBERED, Asker, in_reader_zone
-from ...views.pages.address import Address
-from ..operator import CALLER
-from ..services import NotRunning, running
+from incident_commander.core.llm.questions import Exchange
+from incident_commander.core.store import DatabaseClosed, UnknownIncident
+from incident_commander.demo.replay.recording import UnreadableRecording
+from incident_commander.incidents.backtest.folder import UnknownBacktest
+from incident_commander.web.ui.operator import CALLER
+from incident_commander.web.ui.services import NotRunning, running
+from incident_commander.web.views.incident.conversations import MOST_REMEMBERED, Asker, in_reader_zone
+from incident_commander.web.views.pages.address import Address
+
 from .commands import Form
 
 log = logging.getLogger(__name__)

@@ -8,30 +8,31 @@ from typing import NamedTuple
 
 from pydantic import TypeAdapter
 
-from ...access import reason_of
-from ...access.form_fields import Line
-from ...actions.catalogue import load_catalogue
-from ...domain.base import Fingerprint, IncidentId
-from ...domain.incident import SILENCE_AFTER_RESOLVE
-from ...domain.manual import Closure
-from ...domain.plan import Argument
-from ...domain.texts import wording as text
-from ...domain.texts.messages import some_of
-from ...domain.texts.reader_zone import typed_time, zone_named
-from ...ingest import merge, move, split
-from ...paging.decisions.entitlement import Entitlement
-from ...paging.decisions.teams import Responder, Share, share_of
-from ...paging.silences import SilenceAsked, end_silence, set_silence
-from ...response.assignment import assign, can_be_told, hand_over, release
-from ...response.people import edits, pins, requests
-from ...response.people.hints import hint
-from ...response.people.permission import incident_named
-from ...response.responders import ResponderAsked, add_responder
-from ...views.learning import label_notice
-from ...views.limited import Within
-from ...views.operations import Operations
-from ...views.pages.incident_data import IncidentData
-from .memory_state import cause_of, link_of, second_cause_of
+from incident_commander.alerts import merge, move, split
+from incident_commander.core.access import reason_of
+from incident_commander.core.access.form_fields import Line
+from incident_commander.core.base import Fingerprint, IncidentId
+from incident_commander.core.fixes.manual import Closure
+from incident_commander.core.fixes.plan import Argument
+from incident_commander.core.incident import SILENCE_AFTER_RESOLVE
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.reader_zone import typed_time, zone_named
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.incidents.people import edits, pins, requests
+from incident_commander.incidents.people.assignment import assign, can_be_told, hand_over, release
+from incident_commander.incidents.people.hints import hint
+from incident_commander.incidents.people.permission import incident_named
+from incident_commander.incidents.people.responders import ResponderAsked, add_responder
+from incident_commander.oncall.decisions.entitlement import Entitlement
+from incident_commander.oncall.decisions.teams import Responder, Share, share_of
+from incident_commander.oncall.silences import SilenceAsked, end_silence, set_silence
+from incident_commander.web.views.incident.learning import label_notice
+from incident_commander.web.views.limited import Within
+from incident_commander.web.views.operations import Operations
+from incident_commander.web.views.pages.incident.data import IncidentData
+
+from ..memory_state import cause_of, link_of, second_cause_of
 
 Form = dict[str, str]
 DURATIONS = {"1 hour": 60, "15 minutes": 15, "4 hours": 240, "1 day": 1440, "1 week": 10080}

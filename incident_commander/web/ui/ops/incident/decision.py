@@ -2,16 +2,17 @@
 
 import reflex as rx
 
-from ...views.decision import PlanRow, UpdateRow
-from ..components import decision
-from ..components.dialogs import opener
-from ..components.help import help_link
-from ..components.panels import empty, first_rows, folded_panel, panel, rows
-from ..components.votes import vote, votes_panel
-from ..reflex_internals import by_row
-from .controls import advice
+from incident_commander.web.ui.components import decision
+from incident_commander.web.ui.components.dialogs import opener
+from incident_commander.web.ui.components.help import help_link
+from incident_commander.web.ui.components.panels import empty, first_rows, folded_panel, panel, rows
+from incident_commander.web.ui.components.votes import vote, votes_panel
+from incident_commander.web.ui.reflex_internals import by_row
+from incident_commander.web.views.incident.decision import PlanRow, UpdateRow
+
+from ..controls import advice
+from ..state import LiveState
 from .people import IS_OPEN, IS_STORED
-from .state import LiveState
 
 
 def ballots() -> rx.Component:

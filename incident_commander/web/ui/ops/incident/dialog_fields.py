@@ -2,14 +2,15 @@
 
 import reflex as rx
 
-from ...actions.catalogue import ActionSpec, ChoiceArgument, NumberArgument, TextArgument, load_catalogue
-from ...domain.texts import wording as text
-from ...views.pages.inaction import ACTIONS
-from ..components.icons import icon
-from ..components.operator import checkbox, choice, field, option, reason
-from ..components.panels import muted
+from incident_commander.core.texts import wording as text
+from incident_commander.fixes.catalogue import ActionSpec, ChoiceArgument, NumberArgument, TextArgument, load_catalogue
+from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.ui.components.operator import checkbox, choice, field, option, reason
+from incident_commander.web.ui.components.panels import muted
+from incident_commander.web.views.pages.incident.inaction import ACTIONS
+
+from ..state import LiveState
 from .commands import argument_field
-from .state import LiveState
 
 
 def action_fields() -> rx.Component:

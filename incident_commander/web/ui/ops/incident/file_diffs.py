@@ -2,17 +2,18 @@
 
 import reflex as rx
 
-from ...domain.base import IncidentId
-from ...response.file_diffs import diffs_for
-from ...views.file_diffs import DiffLine, DiffRow, DiffView, diff_row
-from ...views.pages.address import Address
-from ..components.browser import WhenShown
-from ..components.icons import icon
-from ..components.operator import SIGNED_IN
-from ..components.panels import expandable, muted
-from ..operator import CALLER
-from ..services import access
-from .state import LiveState
+from incident_commander.core.base import IncidentId
+from incident_commander.incidents.collecting.file_diffs import diffs_for
+from incident_commander.web.ui.components.browser import WhenShown
+from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.ui.components.operator import SIGNED_IN
+from incident_commander.web.ui.components.panels import expandable, muted
+from incident_commander.web.ui.operator import CALLER
+from incident_commander.web.ui.services import access
+from incident_commander.web.views.incident.file_diffs import DiffLine, DiffRow, DiffView, diff_row
+from incident_commander.web.views.pages.address import Address
+
+from ..state import LiveState
 
 _LEGEND = (
     "Secrets are hidden. In a long line, [\N{HORIZONTAL ELLIPSIS}] stands for text that does not change. "

@@ -5,17 +5,18 @@ The first tab groups the alerts by rule. The alerts are also listed individually
 
 import reflex as rx
 
-from ...views.alerts import UNFOLDED_LABELS, AlertRow, InstanceRow, LinkRow, RuleRow
-from ..components.badges import chip
-from ..components.browser import LongName
-from ..components.dialogs import opener
-from ..components.icons import icon
-from ..components.panels import empty, expandable, first_rows, line, muted, panel, rows
-from ..hosting.links import server_link
-from ..reflex_internals import by_row
+from incident_commander.web.ui.components.badges import chip
+from incident_commander.web.ui.components.browser import LongName
+from incident_commander.web.ui.components.dialogs import opener
+from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.ui.components.panels import empty, expandable, first_rows, line, muted, panel, rows
+from incident_commander.web.ui.hosting.links import server_link
+from incident_commander.web.ui.reflex_internals import by_row
+from incident_commander.web.views.incident.alerts import UNFOLDED_LABELS, AlertRow, InstanceRow, LinkRow, RuleRow
+
+from ..state import LiveState
 from .people import IS_OPEN
 from .picker import picker_opener
-from .state import LiveState
 
 _UNFOLDED = 3
 

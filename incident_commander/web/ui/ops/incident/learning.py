@@ -2,13 +2,14 @@
 
 import reflex as rx
 
-from ...views.learning import ConfirmButton, CorrectionForm, LabelRow, WeightRow
-from ..components.dialogs import opener
-from ..components.operator import SIGNED_IN, choice, field, may, reason
-from ..components.panels import expandable, muted, panel, rows
-from .memory_state import CAUSES, KINDS, LONGEST_NAME
+from incident_commander.web.ui.components.dialogs import opener
+from incident_commander.web.ui.components.operator import SIGNED_IN, choice, field, may, reason
+from incident_commander.web.ui.components.panels import expandable, muted, panel, rows
+from incident_commander.web.views.incident.learning import ConfirmButton, CorrectionForm, LabelRow, WeightRow
+
+from ..memory_state import CAUSES, KINDS, LONGEST_NAME
+from ..state import LiveState
 from .people import IS_REAL, command, command_dialog
-from .state import LiveState
 
 _OFFERED = (~SIGNED_IN | may("approve")) & ~rx.Var.create(LiveState.head.asks)
 """Whether to show the controls for confirming or correcting the cause.

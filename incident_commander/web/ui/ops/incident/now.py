@@ -2,28 +2,29 @@
 
 import reflex as rx
 
-from ...views.findings import EvidenceRow, HypothesisRow, PredictionRow
-from ...views.pages.inaction import Obstacle
-from ..components.badges import provenance
-from ..components.charts import plot
-from ..components.commands import command
-from ..components.graph import graph_node, service_graph
-from ..components.help import help_link
-from ..components.icons import icon
-from ..components.panels import expandable, fact, first_rows, muted, panel, rows
-from ..components.timeline import event
-from ..reflex_internals import by_row
+from incident_commander.web.ui.components.badges import provenance
+from incident_commander.web.ui.components.charts import plot
+from incident_commander.web.ui.components.commands import command
+from incident_commander.web.ui.components.graph import graph_node, service_graph
+from incident_commander.web.ui.components.help import help_link
+from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.ui.components.panels import expandable, fact, first_rows, muted, panel, rows
+from incident_commander.web.ui.components.timeline import event
+from incident_commander.web.ui.reflex_internals import by_row
+from incident_commander.web.views.incident.findings import EvidenceRow, HypothesisRow, PredictionRow
+from incident_commander.web.views.pages.incident.inaction import Obstacle
+
+from ..investigate.clues import clues_panel
+from ..investigate.model_steps import model_at_work
+from ..state import LiveState
+from ..trial_mode import withheld_pages
 from .ask import ask
 from .firing import firing, links
-from .incident import also_changed
-from .investigate.clues import clues_panel
-from .investigate.model_steps import model_at_work
 from .learning import cause_controls
+from .panels import also_changed
 from .people import add_note
 from .responders import responders
-from .state import LiveState
 from .suggestions import suggestions
-from .trial_mode import withheld_pages
 
 
 def now() -> rx.Component:

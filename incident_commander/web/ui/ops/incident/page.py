@@ -2,26 +2,27 @@
 
 import reflex as rx
 
-from ...views.pages.address import PATHS, TABS
-from ..components.badges import chip
-from ..components.browser import LongName, TabTitle
-from ..components.dialogs import opener
-from ..components.model_trace import model_trace
-from ..components.panels import columns, muted, placeholder, question, tabs
-from ..reflex_internals import by_row
-from . import decision, incident, learning, people, review
-from .ai import ai_of_incident
+from incident_commander.web.ui.components.badges import chip
+from incident_commander.web.ui.components.browser import LongName, TabTitle
+from incident_commander.web.ui.components.dialogs import opener
+from incident_commander.web.ui.components.model_trace import model_trace
+from incident_commander.web.ui.components.panels import columns, muted, placeholder, question, tabs
+from incident_commander.web.ui.reflex_internals import by_row
+from incident_commander.web.views.pages.address import PATHS, TABS
+
+from ..ai import ai_of_incident
+from ..declaring import declaration_result
+from ..frame import hidden_notice, live_page, message
+from ..incident_list import when
+from ..investigate.browser import FirstTab, OpeningTab
+from ..investigate.tab import investigate
+from ..state import LiveState
+from . import decision, learning, panels, people, review
 from .approvals import approvals
-from .declaring import declaration_result
 from .file_diffs import changed_files
 from .firing import alerts
-from .frame import hidden_notice, live_page, message
-from .incident_list import when
-from .investigate.browser import FirstTab, OpeningTab
-from .investigate.tab import investigate
 from .now import explanation, now
 from .responders import VIEWER_IS_ASKED
-from .state import LiveState
 from .suggestions import order_dialog, suggestions
 
 _NOT_REAL = {"recording": "Recorded practice", "backtest": "Backtest (no action ran)", "fix": "Not an incident"}
@@ -114,21 +115,21 @@ def _tab() -> rx.Component:
                 sees,
                 columns(
                     [
-                        incident.hypotheses(),
+                        panels.hypotheses(),
                         suggestions(),
-                        incident.also_changed(),
+                        panels.also_changed(),
                         decision.predictions(),
                         ai_of_incident(),
                     ],
-                    [alerts(), incident.changes(), incident.gaps(), incident.side_notes()],
+                    [alerts(), panels.changes(), panels.gaps(), panels.side_notes()],
                 ),
                 rx.fragment(
                     explanation(blind),
-                    rx.cond(_any(LiveState.hypotheses) | _any(LiveState.hints), incident.hypotheses()),
+                    rx.cond(_any(LiveState.hypotheses) | _any(LiveState.hints), panels.hypotheses()),
                     suggestions(),
-                    rx.cond(LiveState.changes, incident.changes()),
+                    rx.cond(LiveState.changes, panels.changes()),
                     alerts(),
-                    incident.side_notes(),
+                    panels.side_notes(),
                     ai_of_incident(),
                 ),
             ),
@@ -141,11 +142,11 @@ def _tab() -> rx.Component:
             "Which fix was chosen, who chose it, and did it work?",
             rx.cond(
                 sees | _any(LiveState.plans) | (LiveState.action.text != ""),
-                rx.fragment(columns([decision.action(), decision.plans()], [decision.ballots()]), incident.stages()),
+                rx.fragment(columns([decision.action(), decision.plans()], [decision.ballots()]), panels.stages()),
                 rx.fragment(rx.el.p("The agents proposed no fix and did not vote."), explanation(blind)),
             ),
         ),
-        "timeline": ("What happened when, and who was notified?", columns([incident.timeline()], [decision.updates()])),
+        "timeline": ("What happened when, and who was notified?", columns([panels.timeline()], [decision.updates()])),
         "postmortem": (
             "What can we learn from this incident?",
             rx.el.div(

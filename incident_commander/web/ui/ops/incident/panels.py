@@ -2,22 +2,23 @@
 
 import reflex as rx
 
-from ...views.findings import ChangedRow, DefectRow, EvidenceRow, HypothesisRow
-from ...views.incident import StageRow
-from ...views.ops import ChangeRow, HintRow
-from ...views.pages.inaction import METRICS
-from ..components import commands
-from ..components.badges import provenance
-from ..components.charts import sparkline
-from ..components.decision import gap
-from ..components.operator import checkbox
-from ..components.panels import empty, first_rows, folded_panel, line, muted, panel, rows
-from ..components.timeline import event
-from ..hosting.links import server_link
-from ..reflex_internals import by_row
-from .investigate.pins import pinned_row
+from incident_commander.web.ui.components import commands
+from incident_commander.web.ui.components.badges import provenance
+from incident_commander.web.ui.components.charts import sparkline
+from incident_commander.web.ui.components.decision import gap
+from incident_commander.web.ui.components.operator import checkbox
+from incident_commander.web.ui.components.panels import empty, first_rows, folded_panel, line, muted, panel, rows
+from incident_commander.web.ui.components.timeline import event
+from incident_commander.web.ui.hosting.links import server_link
+from incident_commander.web.ui.reflex_internals import by_row
+from incident_commander.web.views.incident.findings import ChangedRow, DefectRow, EvidenceRow, HypothesisRow
+from incident_commander.web.views.incident.stages import StageRow
+from incident_commander.web.views.ops import ChangeRow, HintRow
+from incident_commander.web.views.pages.incident.inaction import METRICS
+
+from ..investigate.pins import pinned_row
+from ..state import LiveState
 from .people import IS_OPEN, IS_REAL, IS_STORED, add_note, command
-from .state import LiveState
 
 
 def stages() -> rx.Component:

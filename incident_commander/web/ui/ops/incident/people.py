@@ -2,14 +2,14 @@
 
 import reflex as rx
 
-from ...access.rights import Right
-from ...domain.alert import SEVERITIES
-from ...domain.texts.unseen_changes import NOT_SHOWN
-from ...domain.texts.wording import sentence
-from ...response.people.requests import LONGEST_NOTE, LONGEST_POSTMORTEM
-from ..components.dialogs import dialog, opener
-from ..components.icons import icon
-from ..components.operator import (
+from incident_commander.core.access.rights import Right
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.texts.unseen_changes import NOT_SHOWN
+from incident_commander.core.texts.wording import sentence
+from incident_commander.incidents.people.requests import LONGEST_NOTE, LONGEST_POSTMORTEM
+from incident_commander.web.ui.components.dialogs import dialog, opener
+from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.ui.components.operator import (
     SIGNED_IN,
     checkbox,
     choice,
@@ -23,17 +23,18 @@ from ..components.operator import (
     submit,
     text_area,
 )
-from ..components.panels import event_button, expandable, muted
-from ..operator import TOAST, OperatorState
-from .bulk.controls import silence_incidents
+from incident_commander.web.ui.components.panels import event_button, expandable, muted
+from incident_commander.web.ui.operator import TOAST, OperatorState
+
+from ..bulk.controls import silence_incidents
+from ..silence_preview import look_again, silence_preview
+from ..state import LiveState
 from .commands import DURATIONS
 from .dialog_fields import action_fields, close_fields, no_actions, resolve_fields
 from .people_choice import colleague_field, colleagues_opener, responder_field
 from .people_state import PeopleState
 from .picker import choices, picker_opener, search_field
 from .responders import VIEWER_HAS_JOINED
-from .silence_preview import look_again, silence_preview
-from .state import LiveState
 
 IS_REAL = LiveState.about.kind == "real"
 IS_STORED = IS_REAL | (LiveState.about.kind == "practice")

@@ -4,14 +4,14 @@ from datetime import datetime
 
 import reflex as rx
 
-from ...domain.base import Value
-from ...domain.texts.messages import some_of
-from ...paging.routes.routing import Routing
-from ...response.responders import responder_names
-from ..components.dialogs import opener
-from ..components.operator import field, may
-from ..operator import CALLER, OperatorState
-from ..services import running
+from incident_commander.core.base import Value
+from incident_commander.core.texts.messages import some_of
+from incident_commander.incidents.people.responders import responder_names
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.web.ui.components.dialogs import opener
+from incident_commander.web.ui.components.operator import field, may
+from incident_commander.web.ui.operator import CALLER, OperatorState
+from incident_commander.web.ui.services import running
 
 _MAX_NAMES = 3
 

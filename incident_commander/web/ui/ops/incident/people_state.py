@@ -5,10 +5,11 @@ import contextlib
 import reflex as rx
 from reflex.event import EventSpec
 
-from ...domain.base import IncidentId, Value
-from ...store import UnknownIncident
-from ...views.operations import Operations
-from ..operator import CALLER, TOAST, OperatorState, act
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.store import UnknownIncident
+from incident_commander.web.ui.operator import CALLER, TOAST, OperatorState, act
+from incident_commander.web.views.operations import Operations
+
 from .commands import Form, carry_out
 
 

@@ -4,18 +4,19 @@ from datetime import UTC, datetime
 
 import reflex as rx
 
-from ...domain.base import IncidentId
-from ...store import UnknownIncident
-from ...views.pages.address import LONGEST
-from ...views.pages.candidates import Candidate, candidates
-from ..components.badges import chip
-from ..components.browser import LongName
-from ..components.dialogs import opener
-from ..components.operator import may, option
-from ..components.panels import empty, placeholder
-from ..operator import CALLER, OperatorState, for_viewer, sentence
-from ..services import NotRunning, running
-from .state import LiveState
+from incident_commander.core.base import IncidentId
+from incident_commander.core.store import UnknownIncident
+from incident_commander.web.ui.components.badges import chip
+from incident_commander.web.ui.components.browser import LongName
+from incident_commander.web.ui.components.dialogs import opener
+from incident_commander.web.ui.components.operator import may, option
+from incident_commander.web.ui.components.panels import empty, placeholder
+from incident_commander.web.ui.operator import CALLER, OperatorState, for_viewer, sentence
+from incident_commander.web.ui.services import NotRunning, running
+from incident_commander.web.views.pages.address import LONGEST
+from incident_commander.web.views.pages.candidates import Candidate, candidates
+
+from ..state import LiveState
 
 
 class PickerState(OperatorState):

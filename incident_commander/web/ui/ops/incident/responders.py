@@ -2,11 +2,12 @@
 
 import reflex as rx
 
-from ...views.pages.responders import ResponderRow
-from ..components.badges import chip
-from ..components.panels import panel, rows
-from ..operator import OperatorState
-from .state import LiveState
+from incident_commander.web.ui.components.badges import chip
+from incident_commander.web.ui.components.panels import panel, rows
+from incident_commander.web.ui.operator import OperatorState
+from incident_commander.web.views.pages.incident.responders import ResponderRow
+
+from ..state import LiveState
 
 _VIEWER = rx.Var.create(OperatorState.operator).lower()
 VIEWER_IS_ASKED = rx.Var.create(LiveState.responders.waiting).contains(_VIEWER)

@@ -2,17 +2,18 @@
 
 import reflex as rx
 
-from ...response.people.action_items import ActionItem
-from ..components.badges import chip
-from ..components.dialogs import opener
-from ..components.icons import icon
-from ..components.operator import control_form, for_operators, hidden, outcome, submit
-from ..components.panels import empty, event_button, muted, panel, rows, tabs
-from ..components.postmortem import document
-from ..hosting.links import server_link
+from incident_commander.incidents.people.action_items import ActionItem
+from incident_commander.web.ui.components.badges import chip
+from incident_commander.web.ui.components.dialogs import opener
+from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.ui.components.operator import control_form, for_operators, hidden, outcome, submit
+from incident_commander.web.ui.components.panels import empty, event_button, muted, panel, rows, tabs
+from incident_commander.web.ui.components.postmortem import document
+from incident_commander.web.ui.hosting.links import server_link
+
+from ..state import LiveState
 from .people import IS_REAL, IS_STORED, command
 from .people_state import InquiryState, VariantRow
-from .state import LiveState
 
 
 def postmortem() -> rx.Component:

@@ -2,15 +2,16 @@
 
 import reflex as rx
 
-from ...views.model.suggestions import Offer, SuggestionRow
-from ..components.badges import chip
-from ..components.dialogs import opener
-from ..components.model_trace import suggestion
-from ..components.operator import reason
-from ..components.panels import muted, panel, rows
-from .investigate.model_steps import latest_steps
+from incident_commander.web.ui.components.badges import chip
+from incident_commander.web.ui.components.dialogs import opener
+from incident_commander.web.ui.components.model_trace import suggestion
+from incident_commander.web.ui.components.operator import reason
+from incident_commander.web.ui.components.panels import muted, panel, rows
+from incident_commander.web.views.model.suggestions import Offer, SuggestionRow
+
+from ..investigate.model_steps import latest_steps
+from ..state import LiveState
 from .people import command_dialog, filled, label, order_help
-from .state import LiveState
 
 _DIALOG = "suggested-order"
 

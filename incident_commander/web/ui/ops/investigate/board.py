@@ -2,13 +2,14 @@
 
 import reflex as rx
 
-from ....views.charts import Tick
-from ....views.investigate.axis import MIN_SECONDS
-from ....views.investigate.lanes import Lane, Marker
-from ....views.investigate.tab import Filter
-from ....views.pages.address import LONGEST
-from ...components.badges import provenance
-from ...components.icons import icon
+from incident_commander.web.ui.components.badges import provenance
+from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.views.charts import Tick
+from incident_commander.web.views.investigate.axis import MIN_SECONDS
+from incident_commander.web.views.investigate.lanes import Lane, Marker
+from incident_commander.web.views.investigate.tab import Filter
+from incident_commander.web.views.pages.address import LONGEST
+
 from ..state import LiveState
 from .browser import Board, SearchField
 from .links import selection_link

@@ -2,8 +2,8 @@
 
 import reflex as rx
 
-from ....views.investigate.axis import AxisView
-from ....views.investigate.tab import Precedence
+from incident_commander.web.views.investigate.axis import AxisView
+from incident_commander.web.views.investigate.tab import Precedence
 
 
 class _InBrowser(rx.Component):

@@ -2,8 +2,9 @@
 
 import reflex as rx
 
-from ....views.investigate.clues import ClueRow
-from ...components.panels import folded_panel, panel
+from incident_commander.web.ui.components.panels import folded_panel, panel
+from incident_commander.web.views.investigate.clues import ClueRow
+
 from ..state import LiveState
 from .browser import FirstTab, Wrappable
 from .links import selection_link

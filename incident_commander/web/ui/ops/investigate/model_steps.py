@@ -2,9 +2,10 @@
 
 import reflex as rx
 
-from ....views.model.steps import StepLine
-from ...components.model_trace import cited, models_zone
-from ...components.panels import expandable, muted, panel
+from incident_commander.web.ui.components.model_trace import cited, models_zone
+from incident_commander.web.ui.components.panels import expandable, muted, panel
+from incident_commander.web.views.model.steps import StepLine
+
 from ..state import LiveState
 
 _LATEST_STEPS = 3

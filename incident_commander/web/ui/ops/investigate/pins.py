@@ -2,9 +2,10 @@
 
 import reflex as rx
 
-from ....views.timeline import TimelineRow
-from ...components.icons import icon
-from ..people import IS_STORED, command
+from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.views.incident.timeline import TimelineRow
+
+from ..incident.people import IS_STORED, command
 from ..state import LiveState
 
 

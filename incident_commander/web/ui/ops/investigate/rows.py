@@ -2,10 +2,11 @@
 
 import reflex as rx
 
-from ....views.investigate.plots import HEIGHT, WIDTH
-from ....views.investigate.rows import ItemRow, LineRow
-from ....views.investigate.unread import UnreadStretch
-from ...components.icons import icon
+from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.views.investigate.plots import HEIGHT, WIDTH
+from incident_commander.web.views.investigate.rows import ItemRow, LineRow
+from incident_commander.web.views.investigate.unread import UnreadStretch
+
 from ..state import LiveState
 from .browser import Wrappable
 from .links import selection_link

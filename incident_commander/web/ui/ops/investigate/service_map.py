@@ -2,9 +2,10 @@
 
 import reflex as rx
 
-from ....views.investigate.service_map import ServiceRow
-from ...components.icons import icon
-from ...components.panels import panel
+from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.ui.components.panels import panel
+from incident_commander.web.views.investigate.service_map import ServiceRow
+
 from ..state import LiveState
 from .links import selection_link
 

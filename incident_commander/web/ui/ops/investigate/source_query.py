@@ -6,18 +6,19 @@ import reflex as rx
 from pydantic import ValidationError
 from reflex.event import EventSpec
 
-from ....domain.base import IncidentId
-from ....reasoning.investigation.source_queries import MAX_RANGE_MINUTES
-from ....response.summaries.live_queries import QueryRefused
-from ....response.summaries.searching import MAX_SEARCH_LENGTH, LiveQuery
-from ....store import UnknownIncident
-from ....views.investigate.source_query import result_query_string, result_text
-from ....views.pages.address import Address, incident_href
-from ...components.operator import choice, field, for_operators, hidden
-from ...components.panels import event_button
-from ...operator import CALLER
-from ...services import NotRunning, running
-from ..commands import Form
+from incident_commander.core.base import IncidentId
+from incident_commander.core.store import UnknownIncident
+from incident_commander.incidents.summaries.live_queries import QueryRefused
+from incident_commander.incidents.summaries.searching import MAX_SEARCH_LENGTH, LiveQuery
+from incident_commander.llm.investigation.source_queries import MAX_RANGE_MINUTES
+from incident_commander.web.ui.components.operator import choice, field, for_operators, hidden
+from incident_commander.web.ui.components.panels import event_button
+from incident_commander.web.ui.operator import CALLER
+from incident_commander.web.ui.services import NotRunning, running
+from incident_commander.web.views.investigate.source_query import result_query_string, result_text
+from incident_commander.web.views.pages.address import Address, incident_href
+
+from ..incident.commands import Form
 from ..state import LiveState
 
 log = logging.getLogger(__name__)

@@ -2,9 +2,10 @@
 
 import reflex as rx
 
-from ...components.icons import icon
-from ...components.panels import muted, panel
-from ..now import explanation
+from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.ui.components.panels import muted, panel
+
+from ..incident.now import explanation
 from ..state import LiveState
 from .board import board
 from .clues import clues

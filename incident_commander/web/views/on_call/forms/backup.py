@@ -1,7 +1,8 @@
 """The change that makes the next person in a rotation its backup."""
 
-from ....paging.routes.documents import routes_of, with_urls
-from ....paging.routes.routing_file import RoutingError, RoutingFile
+from incident_commander.oncall.routes.documents import routes_of, with_urls
+from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile
+
 from .fields import Answers, Draft, Form
 
 _ANY_URL = "https://example.com"

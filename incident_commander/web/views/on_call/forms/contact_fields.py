@@ -2,9 +2,10 @@
 
 from collections.abc import Mapping
 
-from ....paging.channels.addresses import ContactAddress, Method, address_in
-from ....paging.routes.documents import Document
-from ....paging.routes.routing_file import RoutingError
+from incident_commander.oncall.channels.addresses import ContactAddress, Method, address_in
+from incident_commander.oncall.routes.documents import Document
+from incident_commander.oncall.routes.routing_file import RoutingError
+
 from ..addresses import METHOD_LABELS
 from .contacts import (
     ORDER_CHOICES,

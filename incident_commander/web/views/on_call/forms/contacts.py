@@ -4,9 +4,16 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from ....paging.channels.addresses import BadAddress, ContactAddress, Method, address_in, normalised_recipient
-from ....paging.routes.documents import Document
-from ....paging.routes.routing_file import RoutingError
+from incident_commander.oncall.channels.addresses import (
+    BadAddress,
+    ContactAddress,
+    Method,
+    address_in,
+    normalised_recipient,
+)
+from incident_commander.oncall.routes.documents import Document
+from incident_commander.oncall.routes.routing_file import RoutingError
+
 from .fields import FormField
 
 Times = Mapping[Method, float | None]

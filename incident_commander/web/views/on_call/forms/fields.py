@@ -7,13 +7,13 @@ from typing import Literal
 
 from pydantic import ValidationError
 
-from ....access.overview import Person
-from ....domain.base import Value
-from ....onboarding.routes_editor import LONGEST_NAME
-from ....paging.routes.documents import Document
-from ....paging.routes.routing_file import RoutingError
-from ....paging.schedules.model import Schedule
-from ....paging.schedules.rotation import start_that_keeps_turn
+from incident_commander.core.access.overview import Person
+from incident_commander.core.base import Value
+from incident_commander.oncall.routes.documents import Document
+from incident_commander.oncall.routes.editor import LONGEST_NAME
+from incident_commander.oncall.routes.routing_file import RoutingError
+from incident_commander.oncall.schedules.model import Schedule
+from incident_commander.oncall.schedules.rotation import start_that_keeps_turn
 
 URL_EXAMPLE = "ntfys://ntfy.example.com/topic"
 

@@ -1,7 +1,8 @@
 """The forms for people and shared channels."""
 
-from ....paging.routes.documents import Document
-from ....paging.routes.routing_file import RoutingError
+from incident_commander.oncall.routes.documents import Document
+from incident_commander.oncall.routes.routing_file import RoutingError
+
 from .contact_fields import ContactFields, removal_field
 from .fields import URL_EXAMPLE, Answers, Draft, Form, FormField, listed, select
 

@@ -2,10 +2,17 @@
 
 from pydantic import ValidationError
 
-from ....domain.files.toml import explained
-from ....onboarding.routes_editor import imported
-from ....paging.routes.documents import Document, without_urls
-from ....paging.routes.routing_file import DEFAULT_WAIT_MINUTES, MAX_WAIT_MINUTES, MIN_WAIT_MINUTES, Route, RoutingError
+from incident_commander.core.files.toml import explained
+from incident_commander.oncall.routes.documents import Document, without_urls
+from incident_commander.oncall.routes.editor import imported
+from incident_commander.oncall.routes.routing_file import (
+    DEFAULT_WAIT_MINUTES,
+    MAX_WAIT_MINUTES,
+    MIN_WAIT_MINUTES,
+    Route,
+    RoutingError,
+)
+
 from .fields import Answers, Draft, Form, FormField, heading, listed, number, select, set_steps
 from .schedules import HOURS_EXAMPLE
 

@@ -3,9 +3,10 @@
 from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
-from ....paging.routes.documents import Document
-from ....paging.routes.routing_file import RoutingError
-from ....paging.schedules.wording import NOBODY, turns_text
+from incident_commander.oncall.routes.documents import Document
+from incident_commander.oncall.routes.routing_file import RoutingError
+from incident_commander.oncall.schedules.wording import NOBODY, turns_text
+
 from .fields import Answers, Draft, Form, FormField, heading, listed, number, select
 
 HOURS_EXAMPLE = "Mon-Fri 09:00-17:00 Europe/Berlin"

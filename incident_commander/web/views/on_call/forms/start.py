@@ -5,9 +5,10 @@ from zoneinfo import ZoneInfo
 
 from pydantic import TypeAdapter
 
-from ....paging.routes.documents import Document
-from ....paging.routes.routing_file import RoutingError
-from ....paging.schedules.model import Zone
+from incident_commander.oncall.routes.documents import Document
+from incident_commander.oncall.routes.routing_file import RoutingError
+from incident_commander.oncall.schedules.model import Zone
+
 from .contacts import ORDER_CHOICES, ORDER_LABEL, USUAL_ORDER, email_field, entered_addresses, new_contacts, phone_field
 from .fields import URL_EXAMPLE, Answers, Draft, Form, FormField, heading, select
 

@@ -2,9 +2,10 @@
 
 from difflib import get_close_matches
 
-from ....onboarding.routes_editor import LONGEST_NAME
-from ....paging.routes.documents import Document
-from ....paging.routes.routing_file import RoutingError
+from incident_commander.oncall.routes.documents import Document
+from incident_commander.oncall.routes.editor import LONGEST_NAME
+from incident_commander.oncall.routes.routing_file import RoutingError
+
 from .fields import Answers, Draft, Form, FormField
 
 

@@ -5,28 +5,29 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Self
 
-from ...backtest.folder import Backtests, UnknownBacktest
-from ...backtest.rerun import seen_in
-from ...domain.alert import Alert
-from ...domain.base import IncidentId
-from ...domain.ports import Environment, Environments
-from ...domain.provenance import Provenance
-from ...domain.record import IncidentRecord
-from ...domain.telemetry import Snapshot
-from ...domain.telemetry_summary import TelemetrySummary
-from ...paging.silences import moment
-from ...replay.recording import Recording, UnreadableRecording
-from ...response.last_check import last_check
-from ...response.observe import has_telemetry, lacked_telemetry
-from ...response.snapshots import load_snapshot, worth_plotting
-from ...response.summaries.storage import load_summary
-from ...sandbox.topology import load_company
-from ...store import Database
-from ...store.alerts import RuleCounts
-from ...store.incident_list import Group
-from ..alerts import latest_by_fingerprint
-from ..limited import Within, events_within
-from .address import BACKTEST
+from incident_commander.core.alert import Alert
+from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
+from incident_commander.core.ports import Environment, Environments
+from incident_commander.core.provenance import Provenance
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database
+from incident_commander.core.store.repositories.alerts import RuleCounts
+from incident_commander.core.store.repositories.incident_list import Group
+from incident_commander.core.telemetry import Snapshot
+from incident_commander.demo.replay.recording import Recording, UnreadableRecording
+from incident_commander.demo.simulator.topology import load_company
+from incident_commander.incidents.backtest.folder import Backtests, UnknownBacktest
+from incident_commander.incidents.backtest.rerun import seen_in
+from incident_commander.incidents.collecting.observe import has_telemetry, lacked_telemetry
+from incident_commander.incidents.collecting.snapshots import load_snapshot, worth_plotting
+from incident_commander.incidents.last_check import last_check
+from incident_commander.incidents.summaries.storage import load_summary
+from incident_commander.oncall.silences import moment
+from incident_commander.web.views.incident.alerts import latest_by_fingerprint
+from incident_commander.web.views.limited import Within, events_within
+
+from ..address import BACKTEST
 from .summaries import completed, summary_within
 from .telemetry_access import FULL_ACCESS, TelemetryAccess
 

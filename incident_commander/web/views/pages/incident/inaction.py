@@ -1,16 +1,17 @@
 """Explains why the agents took no action in an incident, and what the user can do about it."""
 
-from ...actions.authority import TRUST_RULE
-from ...domain.base import Value
-from ...domain.findings import Defect
-from ...domain.plan import Authorisation
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import has_finding
-from ...domain.texts.stored_reasons import current_wording
-from ...domain.texts.wording import one_line
-from ...response.observe import has_telemetry
-from .incident_data import IncidentData
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.fixes.plan import Authorisation
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import has_finding
+from incident_commander.core.texts.stored_reasons import current_wording
+from incident_commander.core.texts.wording import one_line
+from incident_commander.fixes.policy.authority import TRUST_RULE
+from incident_commander.incidents.collecting.observe import has_telemetry
+
+from .data import IncidentData
 
 METRICS, ACTIONS = "/ops/setup#metrics", "/ops/setup#actions"
 

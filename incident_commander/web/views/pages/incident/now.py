@@ -2,25 +2,25 @@
 
 from typing import Annotated
 
-from ...agents.event_text import closing_of, event_text
-from ...domain.alert import SEVERITIES
-from ...domain.approval_options import shown_options
-from ...domain.base import Value
-from ...domain.model_investigation import Conclusion, ModelInvestigation, Outcome
-from ...domain.model_proposals import proposal_of, why_not_requested
-from ...domain.record import IncidentRecord, impact_now
-from ...domain.risk import Risk
-from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import has_finding, quotations_beyond_alert
-from ...domain.texts.messages import some_of
-from ...domain.texts.missing_data import missing_data
-from ...domain.texts.model_texts import opinion_notes, opinion_title, opinion_with_agreement
-from ...domain.texts.reader_zone import local, zone_name
-from ...domain.texts.stored_reasons import current_wording
-from ...domain.texts.titles import capitalised_title
-from ...domain.texts.wording import one_line
-from ...domain.times import incident_times
-from ...paging.incident_text import (
+from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.risk import Risk
+from incident_commander.core.fixes.approval_options import shown_options
+from incident_commander.core.llm.investigation import Conclusion, ModelInvestigation, Outcome
+from incident_commander.core.llm.proposals import proposal_of, why_not_requested
+from incident_commander.core.record import IncidentRecord, impact_now
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import has_finding, quotations_beyond_alert
+from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.model_texts import opinion_notes, opinion_title, opinion_with_agreement
+from incident_commander.core.texts.reader_zone import local, zone_name
+from incident_commander.core.texts.stored_reasons import current_wording
+from incident_commander.core.texts.titles import capitalised_title
+from incident_commander.core.texts.wording import one_line
+from incident_commander.core.times import incident_times
+from incident_commander.incidents.event_text import closing_of, event_text
+from incident_commander.oncall.incident_text import (
     assignment_line,
     cause_summary,
     checks_line,
@@ -30,11 +30,12 @@ from ...paging.incident_text import (
     next_step,
     phase_of,
 )
-from ..alerts import LinkRow, day_and_time, firing_count, link_rows
-from ..local_times import BY_MODEL, VERBATIM, ModelText, Verbatim
-from .address import incident_href
+from incident_commander.web.views.incident.alerts import LinkRow, day_and_time, firing_count, link_rows
+from incident_commander.web.views.local_times import BY_MODEL, VERBATIM, ModelText, Verbatim
+
+from ..address import incident_href
+from .data import IncidentData
 from .inaction import METRICS, Obstacle, obstacle
-from .incident_data import IncidentData
 from .responders import declarations
 
 _WITHOUT_FIX: dict[Outcome, str] = {

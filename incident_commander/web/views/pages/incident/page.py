@@ -3,19 +3,19 @@
 from datetime import datetime, timedelta
 from typing import get_args
 
-from ...domain.ballot import QuorumRule
-from ...domain.base import ServiceName, utc_now
-from ...domain.findings import Defect
-from ...domain.incident import SILENCE_AFTER_CLOSE, SILENCE_AFTER_RESOLVE
-from ...domain.plan import Action, ActionName
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.missing_data import gaps_text, missing_data
-from ...domain.texts.stored_reasons import lacks_source
-from ...response.people.orders import runs_on_hosts
-from ..alerts import AlertsView, alert_rows, day_and_time, firing_count, rule_rows
-from ..decision import action_view, check_rows, plan_rows, quorum_view, update_rows
-from ..findings import (
+from incident_commander.core.base import ServiceName, utc_now
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.fixes.ballot import QuorumRule
+from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.core.incident import SILENCE_AFTER_CLOSE, SILENCE_AFTER_RESOLVE
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.missing_data import gaps_text, missing_data
+from incident_commander.core.texts.stored_reasons import lacks_source
+from incident_commander.incidents.people.orders import runs_on_hosts
+from incident_commander.web.views.incident.alerts import AlertsView, alert_rows, day_and_time, firing_count, rule_rows
+from incident_commander.web.views.incident.decision import action_view, check_rows, plan_rows, quorum_view, update_rows
+from incident_commander.web.views.incident.findings import (
     DefectRow,
     EvidenceRow,
     HypothesisRow,
@@ -27,21 +27,22 @@ from ..findings import (
     side_note_rows,
     time_with_zone,
 )
-from ..incident import stage_rows
-from ..learning import label_view
-from ..model.suggestions import suggestions_view
-from ..model.trace import trace_rows, without_trace
-from ..model.work import model_work
-from ..ops import AboutView, ChangeRow, HintRow, OpsView
-from ..timeline import TimelineRow, timeline_rows
-from ..trial_mode import withheld_rows
-from .address import BACKTEST, RECORDING
+from incident_commander.web.views.incident.learning import label_view
+from incident_commander.web.views.incident.stages import stage_rows
+from incident_commander.web.views.incident.timeline import TimelineRow, timeline_rows
+from incident_commander.web.views.model.suggestions import suggestions_view
+from incident_commander.web.views.model.trace import trace_rows, without_trace
+from incident_commander.web.views.model.work import model_work
+from incident_commander.web.views.ops import AboutView, ChangeRow, HintRow, OpsView
+from incident_commander.web.views.trial_mode import withheld_rows
+
+from ..address import BACKTEST, RECORDING
+from ..incident_list import incident_row
+from ..topology import topology_view
+from .data import IncidentData
 from .inaction import Obstacle, without_telemetry
-from .incident_data import IncidentData
-from .incident_list import incident_row
 from .now import answers_view
 from .plots import incident_plots
-from .topology import topology_view
 
 _LATEST, _CHANGED = 5, 3
 """The number of events and changed metrics that the Now tab shows. Other tabs show all of them."""

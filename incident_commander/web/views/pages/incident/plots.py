@@ -5,11 +5,11 @@ from math import ceil
 
 import numpy as np
 
-from ...domain.record import IncidentRecord
-from ...domain.telemetry import Change, MetricTrace, Snapshot
-from ...domain.texts import wording as text
-from ...domain.texts.reader_zone import local, zone_name
-from ..charts import ChartView, Curve, Series, Tone, draw, time_ticks
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Change, MetricTrace, Snapshot
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import local, zone_name
+from incident_commander.web.views.charts import ChartView, Curve, Series, Tone, draw, time_ticks
 
 _BEFORE_SECONDS = 1200
 _FEWEST = 5

@@ -3,19 +3,20 @@
 from collections.abc import Sequence
 from datetime import UTC
 
-from ...domain.pins import Pin
-from ...domain.record import IncidentRecord
-from ...domain.telemetry import Snapshot
-from ...domain.texts.reader_zone import reader_zone
-from ...response.people.versions import Version
-from ...store.manual_changes import NotPossible
-from ..markdown import as_html_around_figure
-from ..ops import PostmortemView
-from ..reports.figure import Figure, figure_of
-from ..reports.postmortems import Audience, postmortem_of
-from ..reports.public_incident import was_an_outage
-from ..reports.status.file import StatusFile
-from .address import BACKTEST, Address
+from incident_commander.core.diagnosis.pins import Pin
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.telemetry import Snapshot
+from incident_commander.core.texts.reader_zone import reader_zone
+from incident_commander.incidents.people.versions import Version
+from incident_commander.web.views.markdown import as_html_around_figure
+from incident_commander.web.views.ops import PostmortemView
+from incident_commander.web.views.reports.figure import Figure, figure_of
+from incident_commander.web.views.reports.postmortems import Audience, postmortem_of
+from incident_commander.web.views.reports.public_incident import was_an_outage
+from incident_commander.web.views.reports.status.file import StatusFile
+
+from ..address import BACKTEST, Address
 from .postmortem_times import postmortem_in_reader_zone
 
 

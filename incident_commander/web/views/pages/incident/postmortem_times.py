@@ -6,11 +6,11 @@ The document is stored in UTC. Most of its times do not name that zone, so they 
 import re
 from datetime import UTC, datetime
 
-from ...domain.record import IncidentRecord
-from ...domain.texts.reader_zone import local, reader_zone, zone_name
-from ...domain.times import incident_times
-from ..local_times import local_text, nearest_moment
-from ..timeline import written_by_people
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts.reader_zone import local, reader_zone, zone_name
+from incident_commander.core.times import incident_times
+from incident_commander.web.views.incident.timeline import written_by_people
+from incident_commander.web.views.local_times import local_text, nearest_moment
 
 _TIME_OF_DAY = r"(?:(?P<day>\d\d? [A-Z][a-z]{2}) )?(?P<clock>\d\d:\d\d:\d\d)"
 _BEGINS_LINE = re.compile(rf"^(?P<before>\| |- |> \*\*.*?\*\*, ){_TIME_OF_DAY}(?= \| | · |: )")

@@ -5,24 +5,25 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from ...agents.event_text import event_text
-from ...agents.event_text.words import prediction_words
-from ...analysis.call_graph import mentioned
-from ...analysis.vocabulary import word_set
-from ...domain.base import utc_now
-from ...domain.questions import Fact, LocalAnswer
-from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import changed_text
-from ...domain.texts.model_texts import opinion_with_agreement
-from ...domain.texts.wording import one_line
-from ...paging.incident_text import cause_lines
-from ..alerts import latest_by_fingerprint
-from ..findings import side_note_rows
-from ..model.suggestions import suggestions_view
-from .address import incident_href
-from .health_answers import correction, health_answer, open_suggestions, services_in, suggestion_text
-from .incident_data import IncidentData
+from incident_commander.core.base import utc_now
+from incident_commander.core.llm.questions import Fact, LocalAnswer
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.diagnosis_texts import changed_text
+from incident_commander.core.texts.model_texts import opinion_with_agreement
+from incident_commander.core.texts.wording import one_line
+from incident_commander.diagnosis.call_graph import mentioned
+from incident_commander.diagnosis.vocabulary import word_set
+from incident_commander.incidents.event_text import event_text
+from incident_commander.incidents.event_text.words import prediction_words
+from incident_commander.oncall.incident_text import cause_lines
+from incident_commander.web.views.incident.alerts import latest_by_fingerprint
+from incident_commander.web.views.incident.findings import side_note_rows
+from incident_commander.web.views.model.suggestions import suggestions_view
+
+from ..address import incident_href
+from ..health_answers import correction, health_answer, open_suggestions, services_in, suggestion_text
+from .data import IncidentData
 from .now import answers_view
 
 MOST_CITED = 5

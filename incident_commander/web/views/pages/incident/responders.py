@@ -2,12 +2,12 @@
 
 from collections.abc import Iterator, Sequence
 
-from ...domain.alert import DECLARED_BY, Alert
-from ...domain.base import Value
-from ...domain.record import IncidentRecord
-from ...domain.responders import ResponderRequest, requests_in
-from ...paging.routes.routing import Routing
-from ..local_times import Verbatim
+from incident_commander.core.alert import DECLARED_BY, Alert
+from incident_commander.core.base import Value
+from incident_commander.core.oncall.responders import ResponderRequest, requests_in
+from incident_commander.core.record import IncidentRecord
+from incident_commander.oncall.routes.routing import Routing
+from incident_commander.web.views.local_times import Verbatim
 
 
 class ResponderRow(Value):

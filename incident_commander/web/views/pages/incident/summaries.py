@@ -6,12 +6,9 @@ from datetime import datetime, timedelta
 from functools import lru_cache
 from urllib.parse import unquote, urlsplit
 
-from ...domain.base import ServiceName
-from ...domain.findings import Anomaly, Defect
-from ...domain.incident import Incident
-from ...domain.record import IncidentRecord
-from ...domain.telemetry import Gap, MetricTrace, Snapshot, Window
-from ...domain.telemetry_summary import (
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Anomaly, Defect
+from incident_commander.core.diagnosis.telemetry_summary import (
     EventItem,
     FactItem,
     Item,
@@ -20,9 +17,13 @@ from ...domain.telemetry_summary import (
     TelemetrySummary,
     item_id,
 )
-from ...domain.texts.redaction import redact
-from ...reasoning.masking import Masks
-from ..limited import Within
+from incident_commander.core.incident import Incident
+from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.telemetry import Gap, MetricTrace, Snapshot, Window
+from incident_commander.llm.masking import Masks
+from incident_commander.web.views.limited import Within
+
 from .telemetry_access import TelemetryAccess
 
 _MAX_CLUES = 3

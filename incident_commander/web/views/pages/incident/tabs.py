@@ -6,19 +6,20 @@ Pins are not part of `IncidentData`, because that is also used to answer questio
 from collections.abc import Sequence
 from dataclasses import replace
 
-from ...domain.ballot import QuorumRule
-from ...domain.base import utc_now
-from ...domain.pins import Pin
-from ...domain.telemetry_summary import TelemetrySummary
-from ..investigate.citations import opened_citation
-from ..investigate.source_query import source_query_view
-from ..investigate.tab import investigate_view
-from ..model.work import model_work
-from ..ops import OpsView
-from ..pins import summary_with_pin, timeline_with_pins
-from .address import Address
-from .incident import tab_view
-from .incident_data import IncidentData
+from incident_commander.core.base import utc_now
+from incident_commander.core.diagnosis.pins import Pin
+from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
+from incident_commander.core.fixes.ballot import QuorumRule
+from incident_commander.web.views.incident.pins import summary_with_pin, timeline_with_pins
+from incident_commander.web.views.investigate.citations import opened_citation
+from incident_commander.web.views.investigate.source_query import source_query_view
+from incident_commander.web.views.investigate.tab import investigate_view
+from incident_commander.web.views.model.work import model_work
+from incident_commander.web.views.ops import OpsView
+
+from ..address import Address
+from .data import IncidentData
+from .page import tab_view
 from .summaries import summary_within
 
 _PINNED_COPY = "The linked item is shown as it was when it was pinned. The latest data no longer contains it."

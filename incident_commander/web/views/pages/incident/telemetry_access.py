@@ -3,10 +3,11 @@
 from dataclasses import dataclass
 from typing import Self
 
-from ...domain.incident import Incident
-from ...domain.log_access import LogAccess, current_log_access
-from ..limited import Within
-from .address import is_within
+from incident_commander.core.incident import Incident
+from incident_commander.core.privacy.log_access import LogAccess, current_log_access
+from incident_commander.web.views.limited import Within
+
+from ..address import is_within
 
 
 @dataclass(frozen=True, slots=True)

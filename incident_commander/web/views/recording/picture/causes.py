@@ -4,12 +4,13 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from ....domain.findings import Diagnosis, Evidence, Hypothesis
-from ....domain.telemetry import MetricTrace
-from ....domain.texts import wording as text
-from ....domain.texts.missing_data import missing_data
-from ....domain.texts.titles import capitalised_title
-from ...sparklines import sparkline
+from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, Hypothesis
+from incident_commander.core.telemetry import MetricTrace
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.titles import capitalised_title
+from incident_commander.web.views.incident.sparklines import sparkline
+
 from ..cause_names import blames_same_change, cause_heading
 from .parts import CauseNode, EvidenceNode, Line, Node
 

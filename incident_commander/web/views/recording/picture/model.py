@@ -1,11 +1,12 @@
 """What a language model's investigation added to the agents' own reasoning."""
 
-from ....domain.model_investigation import TOOL_UNAVAILABLE, ModelInvestigation
-from ....domain.model_opinion import Agreement
-from ....domain.record import IncidentRecord
-from ....domain.texts import wording as text
-from ....domain.texts.model_texts import conclusion_text
-from ....domain.usage import ENDPOINT_KINDS
+from incident_commander.core.llm.investigation import TOOL_UNAVAILABLE, ModelInvestigation
+from incident_commander.core.llm.opinion import Agreement
+from incident_commander.core.llm.usage import ENDPOINT_KINDS
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.model_texts import conclusion_text
+
 from .parts import Node
 
 _AGREEMENTS: dict[Agreement, str] = {

@@ -2,8 +2,8 @@
 
 from typing import Literal
 
-from ....domain.base import Value
-from ...sparklines import Sparkline
+from incident_commander.core.base import Value
+from incident_commander.web.views.incident.sparklines import Sparkline
 
 Tone = Literal["", "good", "warn", "bad", "leading"]
 

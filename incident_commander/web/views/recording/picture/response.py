@@ -1,11 +1,12 @@
 """The alert that began an incident, and the vote, the fix and the result that ended it."""
 
-from ....agents.event_text import event_text
-from ....domain.alert import Alert
-from ....domain.record import IncidentRecord
-from ....domain.texts import wording as text
-from ....domain.times import TO_HAND_OVER, TO_RESOLVE, incident_times
-from ...decision import CheckRow, QuorumView, action_view, check_rows
+from incident_commander.core.alert import Alert
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts import wording as text
+from incident_commander.core.times import TO_HAND_OVER, TO_RESOLVE, incident_times
+from incident_commander.incidents.event_text import event_text
+from incident_commander.web.views.incident.decision import CheckRow, QuorumView, action_view, check_rows
+
 from ..summary import status_text
 from .parts import Node
 

@@ -2,11 +2,12 @@
 
 from collections.abc import Iterator
 
-from ....domain.base import Value
-from ....domain.findings import Diagnosis
-from ....domain.record import IncidentRecord
-from ....replay.recording import Recording
-from ...decision import VoteRow, quorum_view
+from incident_commander.core.base import Value
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.record import IncidentRecord
+from incident_commander.demo.replay.recording import Recording
+from incident_commander.web.views.incident.decision import VoteRow, quorum_view
+
 from ..rule import rule_of
 from .causes import cause_nodes, competing, inconclusive_node, weighed_evidence
 from .model import model_node

@@ -8,11 +8,11 @@ from typing import Annotated
 
 from pydantic import BeforeValidator, Field, StringConstraints, field_validator
 
-from ....domain.alert import Severity
-from ....domain.base import Value
-from ....domain.files.toml import TomlFile
-from ....domain.incident import Incident
-from ....domain.settings import BadSettings
+from incident_commander.core.alert import Severity
+from incident_commander.core.base import Value
+from incident_commander.core.files.toml import TomlFile
+from incident_commander.core.incident import Incident
+from incident_commander.core.settings import BadSettings
 
 MOST_COMPONENTS = 100
 

@@ -5,13 +5,14 @@ from collections.abc import Iterable, Sequence
 from datetime import UTC, date, datetime, time, timedelta
 from typing import Literal
 
-from ....domain.base import IncidentId, UtcDatetime, Value
-from ....domain.event import Event
-from ....domain.incident import Incident
-from ....domain.record import IncidentRecord
-from ....domain.telemetry import Window
-from ....response.people.versions import PUBLIC_POSTMORTEM, Version, versions_in
-from ....store import Unit
+from incident_commander.core.base import IncidentId, UtcDatetime, Value
+from incident_commander.core.event import Event
+from incident_commander.core.incident import Incident
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Unit
+from incident_commander.core.telemetry import Window
+from incident_commander.incidents.people.versions import PUBLIC_POSTMORTEM, Version, versions_in
+
 from ..public_incident import READ, Level, PublicIncident, public_incident, was_an_outage
 from .file import StatusFile
 

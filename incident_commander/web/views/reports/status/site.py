@@ -13,9 +13,10 @@ from urllib.parse import urljoin
 from uuid import NAMESPACE_URL, uuid5
 from xml.etree.ElementTree import Element, SubElement, tostring
 
-from ....domain.settings import PROJECT
-from ....domain.texts import wording as text
-from ...markdown import as_html
+from incident_commander.core.settings import PROJECT
+from incident_commander.core.texts import wording as text
+from incident_commander.web.views.markdown import as_html
+
 from ..postmortems import with_notice
 from ..public_incident import STEP_WORDS, PublicIncident
 from .cards import Card, cards_of

@@ -1,4 +1,4 @@
-// The bar plots of the executive report, as views/trend_plots.py describes them.
+// The bar plots of the executive report, as web/views/trend_plots.py describes them.
 #import "theme.typ": *
 
 #let rest = accent.lighten(45%)

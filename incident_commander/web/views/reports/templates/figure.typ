@@ -1,4 +1,4 @@
-// The figure of a postmortem, as figure.py describes it. Paths are 1000 by 400 units, as in views/charts.py.
+// The figure of a postmortem, as figure.py describes it. Paths are 1000 by 400 units, as in web/views/charts.py.
 #import "theme.typ": *
 
 #let time-axis(ticks, height) = for tick in ticks {

@@ -1,4 +1,4 @@
-// The slides and video frames of a demo, as ui/demo/slides.py describes them.
+// The slides and video frames of a demo, as web/ui/demo/slides.py describes them.
 #import "theme.typ": *
 
 #set document(title: data.name, date: none)

@@ -1,0 +1,1 @@
+"""Works out which service an alert is about."""

@@ -1,0 +1,1 @@
+"""Parses and validates the parts that the alerts of all senders have in common."""

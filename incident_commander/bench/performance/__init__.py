@@ -1,0 +1,1 @@
+"""Measures speed and the use of resources."""

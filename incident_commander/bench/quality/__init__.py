@@ -1,0 +1,1 @@
+"""Measures how often diagnoses, forecasts and votes are right."""

@@ -1,0 +1,1 @@
+"""Defines the stored results of a diagnosis, and what is learned from them."""

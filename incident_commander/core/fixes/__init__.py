@@ -1,0 +1,1 @@
+"""Defines the stored types of fixes: plans, ballots, approvals and executions."""

@@ -1,0 +1,1 @@
+"""Defines the stored types of on-call: notifications, overrides, absences and responders."""

@@ -1,0 +1,1 @@
+"""Holds the queries, with one repository for each kind of stored data."""

@@ -1,0 +1,1 @@
+"""Puts the ranked causes into the words that people read."""

@@ -1,0 +1,1 @@
+"""Collects the telemetry of an incident from its environment."""

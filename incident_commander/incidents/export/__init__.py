@@ -1,0 +1,1 @@
+"""Exports a real incident as a case, with its secrets hidden."""

@@ -1,0 +1,1 @@
+"""Takes a chosen fix through authorisation, approval, execution and verification."""

@@ -1,0 +1,1 @@
+"""Has a language model investigate incidents and answer questions about them."""

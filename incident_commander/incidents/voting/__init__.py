@@ -1,0 +1,1 @@
+"""Runs the voters, and manages their quarantine and their injected faults."""

@@ -1,0 +1,1 @@
+"""Writes an incident's telemetry as the short lines that a language model reads."""

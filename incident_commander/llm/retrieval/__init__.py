@@ -1,0 +1,1 @@
+"""Searches runbooks, documents and past incidents for a language model."""

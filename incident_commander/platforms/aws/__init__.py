@@ -1,0 +1,1 @@
+"""Reads, diagnoses and fixes the resources of AWS accounts."""

@@ -1,0 +1,1 @@
+"""Defines the types of resources that carry or filter traffic."""

@@ -1,0 +1,1 @@
+"""Reads CloudWatch alarms: what they watch, and when they fire."""

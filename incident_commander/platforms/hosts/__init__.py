@@ -1,0 +1,1 @@
+"""Reads, diagnoses and fixes the services on Linux hosts, through the host probe."""

@@ -1,0 +1,1 @@
+"""Holds the commands that work with alerts, incidents, on-call and fixes."""

@@ -1,0 +1,1 @@
+"""Finds the rule that raised an alert, and reads the value that the rule monitors."""

@@ -1,0 +1,1 @@
+"""Reads the history of the resources that have a limit or an expiry, for the scan for risks."""

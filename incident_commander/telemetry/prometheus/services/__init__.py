@@ -1,0 +1,1 @@
+"""Discovers the services and their calls from the series on a Prometheus server."""

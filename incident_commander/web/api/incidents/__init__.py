@@ -1,0 +1,1 @@
+"""Holds the routes that read incidents and act on them."""

@@ -1,0 +1,1 @@
+"""Loads the data of each tab of an incident's page."""
